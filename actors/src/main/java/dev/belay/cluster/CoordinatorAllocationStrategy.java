@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.cluster.sharding.ShardCoordinator;
 import org.apache.pekko.dispatch.Futures;
@@ -41,6 +42,7 @@ public final class CoordinatorAllocationStrategy
 
     private final NodeDirectory nodeDirectory;
     private final Function<String, EntityInfo> entityLookup;
+    private final Predicate<ServerName> isCatchingUp;
 
     /**
      * Creates the strategy.
@@ -48,7 +50,10 @@ public final class CoordinatorAllocationStrategy
      * @param entityLookup looks up an entity by shard ID, which normally equals the entity ID
      */
     public CoordinatorAllocationStrategy(
-            NodeDirectory nodeDirectory, Function<String, EntityInfo> entityLookup) {
+            NodeDirectory nodeDirectory,
+            Function<String, EntityInfo> entityLookup,
+            Predicate<ServerName> isCatchingUp) {
+        this.isCatchingUp = isCatchingUp;
         this.nodeDirectory = nodeDirectory;
         this.entityLookup = entityLookup;
     }
@@ -93,10 +98,14 @@ public final class CoordinatorAllocationStrategy
     /**
      * Returns the cost of placing the entity in a shard region. A witness costs 0, and an unrelated
      * server costs 1. For a VM's entity, the secondary server costs 2 and the primary server costs
-     * 3. For a server's entity, that server costs 3.
+     * 3. For a server's entity, that server costs 3. A node that is catching up costs 4, because
+     * the entity would have to wait there.
      */
     private int cost(ActorRef region, EntityInfo entity) {
         var node = host(region).flatMap(nodeDirectory::nodeAt).orElseGet(nodeDirectory::selfNode);
+        if (isCatchingUp.test(node.name())) {
+            return 4;
+        }
         int index = entity.servers().indexOf(node.name());
         if (index >= 0) {
             return index == 0 ? 3 : 2;

@@ -1,6 +1,7 @@
 package dev.belay.os;
 
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,6 +21,7 @@ public final class PeriodicTask implements AutoCloseable {
     private final Duration initialDelay;
     private final Supplier<Duration> interval;
     private final Thread thread;
+    private BooleanSupplier isPaused = () -> false;
     private boolean lastRunFailed; // Accessed only by the task's thread.
 
     /**
@@ -50,6 +52,12 @@ public final class PeriodicTask implements AutoCloseable {
         this.thread = Thread.ofVirtual().name(threadName).unstarted(this::run);
     }
 
+    /** Makes the task skip its runs while the condition holds. Call this before {@link #start}. */
+    public PeriodicTask pausedWhile(BooleanSupplier condition) {
+        isPaused = condition;
+        return this;
+    }
+
     public void start() {
         thread.start();
     }
@@ -77,7 +85,9 @@ public final class PeriodicTask implements AutoCloseable {
      */
     private void runOnceAndLogFailure() throws InterruptedException {
         try {
-            work.run();
+            if (!isPaused.getAsBoolean()) {
+                work.run();
+            }
             lastRunFailed = false;
         } catch (RuntimeException e) {
             if (!lastRunFailed) {

@@ -24,6 +24,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
  *
  * @param isStartupReplayDone whether this node has read all events that were committed before the
  *     node started
+ * @param isCatchingUp like the opposite, but false if only a missing quorum holds the node back
  * @param inspector empty on a witness
  */
 public record NodeContext(
@@ -36,6 +37,7 @@ public record NodeContext(
         RaftJournal journal,
         NodeVersions versions,
         BooleanSupplier isStartupReplayDone,
+        BooleanSupplier isCatchingUp,
         LivenessPort livenessPort,
         Beacons beacons,
         Optional<ServerInspector> inspector,

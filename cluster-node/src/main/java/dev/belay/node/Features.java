@@ -9,6 +9,7 @@ import dev.belay.feature.NodeContext;
 import dev.belay.feature.access.AccessControl;
 import dev.belay.feature.access.AccessFeature;
 import dev.belay.feature.access.AccountCache;
+import dev.belay.feature.access.CatchUpGuard;
 import dev.belay.feature.access.RemoteEndpoint;
 import dev.belay.feature.activity.ActivityFeature;
 import dev.belay.feature.adoption.AdoptionFeature;
@@ -112,8 +113,8 @@ final class Features {
         addAndStart(AccessFeature.of(node, accountCache));
         addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
         addAndStart(LinkFeature.of(node, dependencies.links(), dependencies.tunnel()));
-        addAndStart(ImageFeature.of(node));
-        addAndStart(
+        addAndStartAfterCatchUp(ImageFeature.of(node));
+        addAndStartAfterCatchUp(
                 new Feature(
                         VmFeature::resources,
                         GuestHealthTask.of(node),
@@ -124,14 +125,14 @@ final class Features {
                 dependencies
                         .bulkQueue()
                         .map(bulkQueue -> new ImportStagingArea(node.settings(), bulkQueue));
-        addAndStart(ImportFeature.of(node, stagingArea));
-        addAndStart(AdoptionFeature.of(node, stagingArea));
-        addAndStart(ServerFeature.of(node));
+        addAndStartAfterCatchUp(ImportFeature.of(node, stagingArea));
+        addAndStartAfterCatchUp(AdoptionFeature.of(node, stagingArea));
+        addAndStartAfterCatchUp(ServerFeature.of(node));
         addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
-        addAndStart(ActivityFeature.of(node, dependencies.feed()));
-        addAndStart(DrillFeature.of(node, dependencies.drills()));
-        addAndStart(BackupFeature.of(node));
-        addAndStart(ShutdownFeature.of(node));
+        addAndStartAfterCatchUp(ActivityFeature.of(node, dependencies.feed()));
+        addAndStartAfterCatchUp(DrillFeature.of(node, dependencies.drills()));
+        addAndStartAfterCatchUp(BackupFeature.of(node));
+        addAndStartAfterCatchUp(ShutdownFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
         addAndStart(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
         var endpoint =
@@ -165,14 +166,24 @@ final class Features {
         feature.tasks().forEach(taskStarter);
     }
 
+    /**
+     * The other features keep the node in the cluster, or check the age of the state themselves.
+     */
+    private void addAndStartAfterCatchUp(Feature feature) {
+        feature.tasks().forEach(task -> task.pausedWhile(node.isCatchingUp()));
+        addAndStart(feature);
+    }
+
     private Route route(Endpoint endpoint) {
         var api = node.apiContext(endpoint);
         return HttpApi.create(
                 features.stream()
                         .flatMap(feature -> feature.resources().apply(api).stream())
                         .toList(),
-                new LowestVersionGuard(
-                        new AccessControl(api, accountCache), node.reader()::exclusion));
+                new CatchUpGuard(
+                        new LowestVersionGuard(
+                                new AccessControl(api, accountCache), node.reader()::exclusion),
+                        node.isCatchingUp()));
     }
 
     private void startApiServer(Endpoint endpoint) {

@@ -67,6 +67,8 @@ final class GracefulShutdown {
      */
     private static final Duration PEER_STARTUP_TIMEOUT = Duration.ofSeconds(15);
 
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(15);
+
     private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(40);
     private static final Duration VM_STOP_TIMEOUT = Duration.ofSeconds(45);
 
@@ -83,6 +85,7 @@ final class GracefulShutdown {
     private final ActorSystem<?> system;
     private final ServerName self;
     private final ClusterModel model;
+    private final BooleanSupplier isCatchingUp;
     private final Wiring wiring;
     private final Hypervisor hypervisor;
     private final VoterShutdownDelay voterShutdownDelay;
@@ -103,12 +106,14 @@ final class GracefulShutdown {
             Wiring wiring,
             Hypervisor hypervisor,
             VoterShutdownDelay voterShutdownDelay,
-            Path dataDir) {
+            Path dataDir,
+            BooleanSupplier isCatchingUp) {
         this.hypervisor = hypervisor;
         this.voterShutdownDelay = voterShutdownDelay;
         this.system = system;
         this.self = self;
         this.model = model;
+        this.isCatchingUp = isCatchingUp;
         this.wiring = wiring;
         this.maintenanceMarker = dataDir.resolve("left-for-a-shutdown");
     }
@@ -124,10 +129,18 @@ final class GracefulShutdown {
             Wiring wiring,
             Hypervisor hypervisor,
             VoterShutdownDelay voterShutdownDelay,
-            Path dataDir) {
+            Path dataDir,
+            BooleanSupplier isCatchingUp) {
         var shutdown =
                 new GracefulShutdown(
-                        system, self, model, wiring, hypervisor, voterShutdownDelay, dataDir);
+                        system,
+                        self,
+                        model,
+                        wiring,
+                        hypervisor,
+                        voterShutdownDelay,
+                        dataDir,
+                        isCatchingUp);
         runOnMachineShutdown(system, shutdown::shutDownServer);
         Thread.ofVirtual().name("after-the-last-goodbye").start(shutdown::endLeftoverMaintenance);
     }
@@ -203,6 +216,8 @@ final class GracefulShutdown {
     }
 
     private void shutDownServer() {
+        // An old state might not show the VMs that have to be evacuated.
+        var _ = Await.until(CATCH_UP_TIMEOUT, POLL_MILLIS, () -> !isCatchingUp.getAsBoolean());
         LOG.warn(
                 "system is shutting down{}",
                 isClusterShuttingDown(model) ? "" : "; evacuating VMs");

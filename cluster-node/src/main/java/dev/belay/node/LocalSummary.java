@@ -10,6 +10,7 @@ import dev.belay.cluster.liveness.ReplyRevision;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /** Collects this node's {@link NodeSummary} without blocking, from the parts that have started. */
@@ -19,6 +20,8 @@ final class LocalSummary {
     private volatile Optional<MemberMonitor> members = Optional.empty();
     private volatile LongSupplier generation = () -> 0;
     private volatile LongSupplier logProgress = () -> 0;
+
+    private volatile BooleanSupplier isCaughtUp = () -> false;
 
     private LocalSummary(Optional<LeaseRenewer> lease, ReplyRevision revision) {
         this.lease = lease;
@@ -38,6 +41,10 @@ final class LocalSummary {
         logProgress = journal::progress;
     }
 
+    void include(StartupProgress startup) {
+        isCaughtUp = startup::isCaughtUp;
+    }
+
     private NodeSummary current() {
         return new NodeSummary(
                 members.map(MemberMonitor::ownUid).orElse(0L),
@@ -46,6 +53,7 @@ final class LocalSummary {
                 revision.current(),
                 logProgress.getAsLong(),
                 System.currentTimeMillis(),
-                members.map(MemberMonitor::unreachableUids).orElse(Set.of()));
+                members.map(MemberMonitor::unreachableUids).orElse(Set.of()),
+                !isCaughtUp.getAsBoolean());
     }
 }

@@ -2,11 +2,8 @@ package dev.belay.node;
 
 import dev.belay.admin.AdminActor;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.CoordinatorAllocationStrategy;
-import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
 import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.Singletons;
 import dev.belay.cluster.beacon.Beacons;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ServerFailureDetector;
@@ -14,12 +11,7 @@ import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.server.ServerState;
-import dev.belay.entity.ClusterEntity;
-import dev.belay.entity.SingletonEntity;
 import dev.belay.model.Incarnation;
-import dev.belay.model.ServerName;
-import dev.belay.model.VmName;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.qemu.disk.BulkQueue;
@@ -42,18 +34,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.apache.pekko.cluster.sharding.typed.ClusterShardingSettings;
-import org.apache.pekko.cluster.sharding.typed.ShardingEnvelope;
-import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
-import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityRef;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 
@@ -91,11 +77,13 @@ final class NodeGuardian {
     /**
      * Creates the guardian.
      *
+     * @param caughtUp completes once the model is current. No entity starts here before that.
      * @param actorsStarted is completed once the actors have been spawned
      */
     static Behavior<Message> create(
             NodeSettings settings,
             ClusterModel model,
+            CompletionStage<Void> caughtUp,
             Beacons beacons,
             FenceAgent fenceAgent,
             DisarmCountdown disarmCountdown,
@@ -122,7 +110,8 @@ final class NodeGuardian {
                             fenceAgent,
                             settings.silenceBeforeFencing(),
                             failureDetector);
-            initSharding(context, settings, model, wiring, disarmCountdown);
+            new EntityRegions(context.getSystem(), settings, model, caughtUp, beacons)
+                    .init(wiring, disarmCountdown);
             serverServices.ifPresent(services -> {
                 spawnServerNode(context, settings, wiring, services);
                 spawnUplinkFailover(context, settings, wiring, services.uplinks());
@@ -155,106 +144,6 @@ final class NodeGuardian {
                 .filter(node -> !node.name().equals(nodeDirectory.self()))
                 .map(node -> HostAddress.withoutBrackets(node.address()))
                 .toList();
-    }
-
-    private static void initSharding(
-            ActorContext<Message> context,
-            NodeSettings settings,
-            ClusterModel model,
-            Wiring wiring,
-            DisarmCountdown disarmCountdown) {
-        var sharding = ClusterSharding.get(context.getSystem());
-        var nodeDirectory = settings.nodeDirectory();
-        boolean hasDynamicMembership = settings.savedMembers().isPresent();
-        var extractor = new VmShardExtractor(nodeDirectory, model, hasDynamicMembership);
-        sharding.init(
-                Entity.of(
-                                VmEntity.KEY,
-                                entity ->
-                                        VmEntity.create(
-                                                new VmName(entity.getEntityId()),
-                                                wiring,
-                                                entity.getShard()))
-                        .withMessageExtractor(extractor)
-                        .withAllocationStrategy(
-                                new CoordinatorAllocationStrategy(
-                                        nodeDirectory, extractor::shardInfo))
-                        .withSettings(
-                                ClusterShardingSettings.create(context.getSystem())
-                                        // Remember-entities would also start the entities of
-                                        // stopped VMs, so VmEntityActivator is used instead.
-                                        .withRememberEntities(false))
-                        .withRole("voter"));
-        sharding.init(
-                Entity.of(
-                                ServerEntity.KEY,
-                                entity ->
-                                        ServerEntity.create(
-                                                new ServerName(entity.getEntityId()), wiring))
-                        .withMessageExtractor(new ShardPerEntityExtractor<>())
-                        .withAllocationStrategy(
-                                new CoordinatorAllocationStrategy(
-                                        nodeDirectory,
-                                        id -> serverEntityInfo(model, new ServerName(id))))
-                        .withRole("voter"));
-        initSingletonRegion(
-                context.getSystem(),
-                nodeDirectory,
-                Singletons.SHARED_REGION,
-                id ->
-                        id.equals(ClusterEntity.ID)
-                                ? ClusterEntity.create(id, disarmCountdown::remainingTime)
-                                : createSingletonEntity(id));
-        initSingletonRegion(
-                context.getSystem(),
-                nodeDirectory,
-                Singletons.ACCOUNTS.region(),
-                NodeGuardian::createSingletonEntity);
-        if (hasDynamicMembership) {
-            initSingletonRegion(
-                    context.getSystem(),
-                    nodeDirectory,
-                    Singletons.MEMBERS.region(),
-                    NodeGuardian::createSingletonEntity);
-        }
-    }
-
-    private static void initSingletonRegion(
-            ActorSystem<?> system,
-            NodeDirectory nodeDirectory,
-            String region,
-            Function<String, Behavior<ClusterEntity.Message>> behaviorFactory) {
-        var _ =
-                ClusterSharding.get(system)
-                        .init(
-                                Entity.of(
-                                                SingletonEntity.typeKey(region),
-                                                entity ->
-                                                        behaviorFactory.apply(entity.getEntityId()))
-                                        .withMessageExtractor(new ShardPerEntityExtractor<>())
-                                        .withAllocationStrategy(
-                                                new CoordinatorAllocationStrategy(
-                                                        nodeDirectory,
-                                                        _ -> new EntityInfo(List.of(), true)))
-                                        .withRole("voter"));
-    }
-
-    private static Behavior<ClusterEntity.Message> createSingletonEntity(String id) {
-        return SingletonEntity.create(
-                Singletons.ALL.stream()
-                        .filter(candidate -> candidate.id().equals(id))
-                        .findFirst()
-                        .orElseThrow());
-    }
-
-    private static EntityInfo serverEntityInfo(ClusterModel model, ServerName name) {
-        return new EntityInfo(
-                List.of(name),
-                model.server(name)
-                        .filter(state ->
-                                !(state instanceof ServerState.Fencing
-                                        || state instanceof ServerState.Suspect))
-                        .isPresent());
     }
 
     private static void spawnServerNode(
@@ -366,27 +255,5 @@ final class NodeGuardian {
     private static <M> EntityRef<M> entityRef(
             ClusterSharding sharding, EntityTypeKey<M> key, String id) {
         return sharding.entityRefFor(key, id);
-    }
-
-    /**
-     * Gives each entity its own shard, so that entities can be placed individually. A server's
-     * entity can then run on a node other than that server (safety rule 25).
-     */
-    private static final class ShardPerEntityExtractor<M>
-            extends ShardingMessageExtractor<ShardingEnvelope<M>, M> {
-        @Override
-        public String entityId(ShardingEnvelope<M> envelope) {
-            return envelope.entityId();
-        }
-
-        @Override
-        public String shardId(String entityId) {
-            return entityId;
-        }
-
-        @Override
-        public M unwrapMessage(ShardingEnvelope<M> envelope) {
-            return envelope.message();
-        }
     }
 }

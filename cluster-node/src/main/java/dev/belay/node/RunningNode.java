@@ -438,6 +438,13 @@ public final class RunningNode {
         var feed = new DeferredJournalFeed();
         var retryingFeed = new StartupRetryingFeed(feed, FEED_RETRY_DELAY);
         var model = new ClusterModel(retryingFeed, disarmCountdown);
+        var startup =
+                new StartupProgress(
+                        journal::readNewestOffset,
+                        journal::hasQuorumContact,
+                        journal::newestOwnOffset,
+                        model::hasReadUpTo);
+        summary.include(startup);
         var peerClocks =
                 new PeerClockMonitor(
                         settings.nodeDirectory(), settings.livenessPorts().node(), disarmCountdown);
@@ -467,6 +474,7 @@ public final class RunningNode {
                         NodeGuardian.create(
                                 settings,
                                 model,
+                                startup.whenCaughtUp(),
                                 beacons,
                                 fenceAgentProgram,
                                 disarmCountdown,
@@ -512,19 +520,17 @@ public final class RunningNode {
                 joiner,
                 journal);
         joiner.start();
-        var startup =
-                new StartupProgress(
-                        joiner::isMember, journal::readNewestOffset, model::hasReadUpTo);
-        startup.start();
+        startup.start(joiner::isMember);
         var actors = actorsStarted.join();
         var wiring = actors.wiring();
         if (settings.self().voter()) {
             taskStarter.accept(
                     new PeriodicTask(
-                            "leader-placing",
-                            "check Raft leader placement",
-                            new LeaderTransferTask(settings.nodeDirectory(), model, journal)
-                                    ::poll));
+                                    "leader-placing",
+                                    "check Raft leader placement",
+                                    new LeaderTransferTask(settings.nodeDirectory(), model, journal)
+                                            ::poll)
+                            .pausedWhile(startup::isCatchingUp));
         }
         var activator =
                 new VmEntityActivator(
@@ -534,7 +540,10 @@ public final class RunningNode {
                         wiring::activateEntity);
         taskStarter.accept(
                 new PeriodicTask(
-                        "decider-watch", "start VM coordinators", activator::activateEntities));
+                                "decider-watch",
+                                "start VM coordinators",
+                                activator::activateEntities)
+                        .pausedWhile(startup::isCatchingUp));
         var shutdownDelay =
                 new VoterShutdownDelay(
                         settings.nodeDirectory(),
@@ -550,7 +559,8 @@ public final class RunningNode {
                                 wiring,
                                 services.hypervisor(),
                                 shutdownDelay,
-                                settings.dataDir()),
+                                settings.dataDir(),
+                                startup::isCatchingUp),
                 () -> GracefulShutdown.registerForWitness(system, model, shutdownDelay));
         system.getWhenTerminated()
                 .whenComplete((_, _) -> {
@@ -600,6 +610,7 @@ public final class RunningNode {
                         journal,
                         actors.versions(),
                         startup::isCaughtUp,
+                        startup::isCatchingUp,
                         livenessPort,
                         beacons,
                         serverServices.map(services -> services.hypervisor().inspector()),

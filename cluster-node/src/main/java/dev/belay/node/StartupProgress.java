@@ -2,6 +2,8 @@ package dev.belay.node;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
@@ -16,29 +18,36 @@ final class StartupProgress implements AutoCloseable {
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(300);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
-    private final BooleanSupplier isMember;
     private final Supplier<CompletionStage<Long>> latestOffsetReader;
+    private final BooleanSupplier hasQuorumContact;
+    private final Supplier<OptionalLong> newestOwnOffset;
     private final LongPredicate hasReadUpTo;
     private final Thread thread;
-    private volatile boolean caughtUp;
+    private final CompletableFuture<Void> caughtUp = new CompletableFuture<>();
+    private volatile boolean hasQuorumReadFailed;
+    private volatile BooleanSupplier isMember = () -> false;
 
     /**
      * Creates the tracker.
      *
      * @param latestOffsetReader reads the offset of the latest event from a quorum
+     * @param newestOwnOffset empty while this node is still applying its own copy of the log
      * @param hasReadUpTo tests whether this node has read all events up to an offset
      */
     StartupProgress(
-            BooleanSupplier isMember,
             Supplier<CompletionStage<Long>> latestOffsetReader,
+            BooleanSupplier hasQuorumContact,
+            Supplier<OptionalLong> newestOwnOffset,
             LongPredicate hasReadUpTo) {
-        this.isMember = isMember;
         this.latestOffsetReader = latestOffsetReader;
+        this.hasQuorumContact = hasQuorumContact;
+        this.newestOwnOffset = newestOwnOffset;
         this.hasReadUpTo = hasReadUpTo;
         this.thread = Thread.ofVirtual().name("arrival").unstarted(this::awaitCatchUp);
     }
 
-    void start() {
+    void start(BooleanSupplier hasJoined) {
+        isMember = hasJoined;
         thread.start();
     }
 
@@ -50,10 +59,11 @@ final class StartupProgress implements AutoCloseable {
     private void awaitCatchUp() {
         try {
             long targetOffset = fetchLatestOffset();
+            hasQuorumReadFailed = false;
             while (!hasReadUpTo.test(targetOffset)) {
                 Thread.sleep(POLL_INTERVAL);
             }
-            caughtUp = true;
+            caughtUp.complete(null);
         } catch (InterruptedException _) {
             // The process is shutting down.
         }
@@ -66,6 +76,7 @@ final class StartupProgress implements AutoCloseable {
             } catch (ExecutionException _) {
                 // Retry silently, because the node's readiness check already reports problems with
                 // the cluster log.
+                hasQuorumReadFailed = true;
                 Thread.sleep(RETRY_INTERVAL);
             }
         }
@@ -75,7 +86,24 @@ final class StartupProgress implements AutoCloseable {
      * Returns whether this node has read all events that were committed before its process started.
      */
     boolean isCaughtUp() {
+        return caughtUp.isDone();
+    }
+
+    CompletionStage<Void> whenCaughtUp() {
         return caughtUp;
+    }
+
+    /**
+     * Returns whether this node is about to learn newer state (safety rule 51). Without a quorum,
+     * its own copy of the log is the best that it can know, and operators must still be able to log
+     * in.
+     */
+    boolean isCatchingUp() {
+        boolean knowsAllThatItCan =
+                hasQuorumReadFailed
+                        && !hasQuorumContact.getAsBoolean()
+                        && newestOwnOffset.get().stream().anyMatch(hasReadUpTo);
+        return !isCaughtUp() && !knowsAllThatItCan;
     }
 
     /** Returns what this node is still waiting for, or empty if it has joined and caught up. */
@@ -83,6 +111,8 @@ final class StartupProgress implements AutoCloseable {
         if (!isMember.getAsBoolean()) {
             return Optional.of("not a member of the cluster yet");
         }
-        return caughtUp ? Optional.empty() : Optional.of("still catching up on the cluster log");
+        return isCaughtUp()
+                ? Optional.empty()
+                : Optional.of("still catching up on the cluster log");
     }
 }

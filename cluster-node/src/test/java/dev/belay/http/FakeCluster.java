@@ -330,6 +330,13 @@ public final class FakeCluster
 
     public volatile boolean accountsLoaded = true;
 
+    public volatile boolean isCatchingUp;
+
+    @Override
+    public boolean isCatchingUp() {
+        return isCatchingUp;
+    }
+
     public volatile Optional<Accounts> accountsOverride = Optional.empty();
 
     @Override

@@ -24,7 +24,7 @@ record Beacon(
         NodeSummary summary) {
     static final int MAX_UNREACHABLE = 32;
     private static final int MIN_SIZE = Integer.BYTES + 8 * Long.BYTES + 4;
-    static final int MAX_SIZE = MIN_SIZE + MAX_UNREACHABLE * Long.BYTES;
+    static final int MAX_SIZE = MIN_SIZE + MAX_UNREACHABLE * Long.BYTES + 1;
     private static final int MAGIC = 0xBE1A9001;
 
     ByteBuffer writeTo(ByteBuffer buffer) {
@@ -45,7 +45,7 @@ record Beacon(
         if (count > 0) {
             summary.unreachableUids().stream().limit(count).forEach(buffer::putLong);
         }
-        return buffer;
+        return buffer.put((byte) (summary.isCatchingUp() ? 1 : 0));
     }
 
     static Optional<Beacon> parse(ByteBuffer in) {
@@ -66,7 +66,8 @@ record Beacon(
                                 in.getLong(),
                                 in.getLong(),
                                 in.getLong(),
-                                readUids(in))));
+                                readUids(in),
+                                in.hasRemaining() && in.get() != 0)));
     }
 
     private static Set<Long> readUids(ByteBuffer in) {

@@ -10,6 +10,7 @@ import java.util.Set;
  * @param revision changes whenever one of the replies that other nodes cache does
  * @param logProgress grows with its copy of the cluster log
  * @param unreachableUids the members that it cannot reach, which gossip would tell only later
+ * @param isCatchingUp whether it has yet to read the cluster log. Release 0.4.0 does not tell
  */
 public record NodeSummary(
         long memberUid,
@@ -18,4 +19,5 @@ public record NodeSummary(
         long revision,
         long logProgress,
         long clockMillis,
-        Set<Long> unreachableUids) {}
+        Set<Long> unreachableUids,
+        boolean isCatchingUp) {}

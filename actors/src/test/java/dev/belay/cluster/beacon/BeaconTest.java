@@ -29,7 +29,8 @@ class BeaconTest {
                         random.nextLong(),
                         random.nextLong(),
                         random.nextLong(),
-                        uids));
+                        uids,
+                        true));
     }
 
     @Test
@@ -40,6 +41,18 @@ class BeaconTest {
                     beacon.writeTo(ByteBuffer.allocate(Beacon.MAX_SIZE + 16)).put(new byte[i % 16]);
             assertThat(Beacon.parse(bytes.flip())).contains(beacon);
         }
+    }
+
+    @Test
+    void nodeOfRelease040CountsAsCaughtUp() {
+        var bytes = randomBeacon().writeTo(ByteBuffer.allocate(Beacon.MAX_SIZE)).flip();
+
+        assertThat(
+                        Beacon.parse(bytes.limit(bytes.limit() - 1))
+                                .orElseThrow()
+                                .summary()
+                                .isCatchingUp())
+                .isFalse();
     }
 
     @Test

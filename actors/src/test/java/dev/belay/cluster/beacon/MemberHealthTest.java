@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 
 /** Plays one peer's beacons and heartbeat replies, tick by tick. */
 class MemberHealthTest {
-    private static final NodeSummary SUMMARY = new NodeSummary(1, 1, true, 0, 0, 0, Set.of());
+    private static final NodeSummary SUMMARY =
+            new NodeSummary(1, 1, true, 0, 0, 0, Set.of(), false);
 
     private long sent = 1000;
     private long peerSequence = 1;

@@ -102,7 +102,7 @@ class LivenessPortTest {
     @ValueSource(booleans = {true, false})
     void restingProbeWakesWhenBeaconsStopOrTheConnectionCloses(boolean isClosed) throws Exception {
         int port = freePort();
-        var summary = new NodeSummary(1, 1, true, 0, 0, 0, Set.of());
+        var summary = new NodeSummary(1, 1, true, 0, 0, 0, Set.of(), false);
         var restingTicks = new AtomicInteger();
         var remote = beacons(ALPHA, port);
         try (var local = beacons(new ServerName("observer"), port);

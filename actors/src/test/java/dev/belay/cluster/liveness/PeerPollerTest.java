@@ -109,7 +109,8 @@ class PeerPollerTest {
                                                 peer.revision().current(),
                                                 0,
                                                 0,
-                                                Set.of())));
+                                                Set.of(),
+                                                false)));
                         return poller.lastReply;
                     };
             retry.until(fetched::get, "valid"::equals);

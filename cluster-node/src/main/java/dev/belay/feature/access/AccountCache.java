@@ -63,8 +63,18 @@ public final class AccountCache implements AccountStore {
 
     @Override
     public Accounts accounts() {
+        // In this order, accounts that were read during the replay are never trusted.
+        boolean isCatchingUp = isCatchingUp();
         var accounts = node.reader().state(Singletons.ACCOUNTS);
-        return hasMarkerFile && !accounts.requiresAuthentication() ? NOT_LOADED : accounts;
+        boolean isMissing = hasMarkerFile && !accounts.requiresAuthentication();
+        return isMissing || (isCatchingUp && accounts.requiresAuthentication())
+                ? NOT_LOADED
+                : accounts;
+    }
+
+    @Override
+    public boolean isCatchingUp() {
+        return node.isCatchingUp().getAsBoolean();
     }
 
     @Override

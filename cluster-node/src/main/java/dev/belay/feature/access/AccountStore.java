@@ -19,6 +19,11 @@ public interface AccountStore {
     boolean isLoaded();
 
     /**
+     * Returns whether this node's accounts and logouts may be old, so that none may be trusted yet.
+     */
+    boolean isCatchingUp();
+
+    /**
      * Changes the accounts. After a successful reply, {@link #accounts} reflects the change, unless
      * this node lags behind the cluster log or was cut off in the meantime.
      */

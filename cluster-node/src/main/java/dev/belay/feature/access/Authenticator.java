@@ -42,11 +42,13 @@ final class Authenticator {
     private final Clock clock;
 
     private final BooleanSupplier accountsLoaded;
+    private final BooleanSupplier isCatchingUp;
 
     Authenticator(SharedTokenAuth sharedTokenAuth, AccountStore store, Clock clock) {
         this.sharedTokenAuth = sharedTokenAuth;
         this.accounts = store::accounts;
         this.accountsLoaded = store::isLoaded;
+        this.isCatchingUp = store::isCatchingUp;
         this.sharedTokenSessions = store.tokenSessions();
         this.clock = clock;
     }
@@ -65,7 +67,10 @@ final class Authenticator {
         if (sharedTokenAuth.matches(authorization)) {
             return Optional.of(Caller.SHARED_TOKEN);
         }
-        var session = sharedTokenSession(request).filter(sharedTokenSessions::isActive);
+        var session =
+                sharedTokenSession(request)
+                        .filter(_ -> !isCatchingUp.getAsBoolean())
+                        .filter(sharedTokenSessions::isActive);
         if (session.isPresent()) {
             return Optional.of(Caller.SHARED_TOKEN.withExpiry(session.get().expiresAt()));
         }
@@ -129,7 +134,7 @@ final class Authenticator {
                         || SessionResource.sessionCookie(request).isPresent();
         return hasCredentials
                         && !accountsLoaded.getAsBoolean()
-                        && sharedTokenSession(request).isEmpty()
+                        && (isCatchingUp.getAsBoolean() || sharedTokenSession(request).isEmpty())
                 ? accountsNotLoadedError()
                 : SharedTokenAuth.unauthorized(
                         hasCredentials, accounts.get().requiresAuthentication());
@@ -138,7 +143,7 @@ final class Authenticator {
     static Problem accountsNotLoadedError() {
         return new Problem(
                 Problem.Code.NOT_READY,
-                "This node has just started and is still loading accounts. Nothing was changed.",
+                "This node has just started, and is still reading the cluster log. Nothing was changed.",
                 "Try again in a few seconds, or use another node.");
     }
 

@@ -49,7 +49,9 @@ public final class UpgradeFeature {
                         node.journal(),
                         gate,
                         node.settings().duration("cluster.version-after"),
-                        () -> !node.model().vms().isEmpty(),
+                        () ->
+                                !node.isStartupReplayDone().getAsBoolean()
+                                        || !node.model().vms().isEmpty(),
                         node.settings().livenessPorts().node(),
                         minVersionRecorder);
         var tasks = new ArrayList<PeriodicTask>();

@@ -366,7 +366,8 @@ class RolesTest {
                                 ContentTypes.APPLICATION_JSON,
                                 "{\"name\": \"ada\", \"password\": \"correct horse\"}");
 
-        assertThat(bodyText(send(loginRequest, "", REMOTE_ADDRESS))).contains("loading accounts");
+        assertThat(bodyText(send(loginRequest, "", REMOTE_ADDRESS)))
+                .contains("reading the cluster log");
     }
 
     private static String bodyText(HttpResponse response) {

@@ -714,6 +714,18 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 : hasQuorumContactWithin(RECENT_CONTACT_WINDOW);
     }
 
+    /**
+     * Returns the newest offset that this node can know without a quorum, or empty while it is
+     * still applying its own log.
+     */
+    public OptionalLong newestOwnOffset() {
+        return activeLocalVoter()
+                        .filter(voter -> voter.hasLocalGroup() && !voter.hasAppliedOwnLog())
+                        .isPresent()
+                ? OptionalLong.empty()
+                : OptionalLong.of(newestOffset());
+    }
+
     /** Returns whether the local copy of the journal appears to be keeping up with the quorum. */
     public boolean isCurrent() {
         return hasQuorumContact() && localVoter.filter(VoterPeer::isDiskStalled).isEmpty();

@@ -316,6 +316,17 @@ public final class VoterPeer implements AutoCloseable {
         }
     }
 
+    /** Returns whether the store holds every entry that this voter knows to be committed. */
+    public boolean hasAppliedOwnLog() {
+        try {
+            var division = server().getDivision(RatisConfig.groupId(settings));
+            return division.getInfo().getLastAppliedIndex()
+                    >= division.getRaftLog().getLastCommittedIndex();
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
     public @Nullable RaftPeerId leader() {
         try {
             return server().getDivision(RatisConfig.groupId(settings)).getInfo().getLeaderId();
