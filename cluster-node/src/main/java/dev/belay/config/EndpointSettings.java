@@ -4,10 +4,11 @@ import com.typesafe.config.Config;
 import dev.belay.http.Endpoint;
 import dev.belay.http.SharedToken;
 import dev.belay.http.SharedTokenAuth;
-import dev.belay.tls.ServerCertificate;
+import dev.belay.tls.RenewableCertificate;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 
 /** Reads the HTTP API's settings ({@code belay.http}) and the files that they refer to. */
@@ -55,7 +56,7 @@ final class EndpointSettings {
         return loadOrRecordError(TOKEN_FILE, () -> SharedToken.read(file));
     }
 
-    private Optional<SSLContext> readTlsContext() {
+    private Optional<Supplier<SSLContext>> readTlsContext() {
         var certificateFile = configuredFile(CERTIFICATE);
         var keyFile = configuredFile(CERTIFICATE_KEY);
         if (certificateFile.isPresent() != keyFile.isPresent()) {
@@ -69,8 +70,7 @@ final class EndpointSettings {
         }
         return certificateFile.flatMap(file ->
                 loadOrRecordError(
-                        CERTIFICATE,
-                        () -> ServerCertificate.loadSslContext(file, keyFile.orElseThrow())));
+                        CERTIFICATE, () -> new RenewableCertificate(file, keyFile.orElseThrow())));
     }
 
     private Optional<Path> configuredFile(String setting) {

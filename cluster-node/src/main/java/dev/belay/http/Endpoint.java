@@ -2,9 +2,11 @@ package dev.belay.http;
 
 import dev.belay.input.NicAddresses;
 import dev.belay.tls.Fingerprint;
+import dev.belay.tls.RenewableCertificate;
 import dev.belay.tls.SelfSignedCertificate;
 import java.net.InetAddress;
 import java.util.Optional;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -12,7 +14,7 @@ import javax.net.ssl.SSLContext;
  *
  * @param address the address to listen on; {@code 0.0.0.0} for all interfaces
  * @param port the port to listen on; 0 for any free port
- * @param tls the context for serving only HTTPS, or empty for plain HTTP
+ * @param tls supplies the context for each HTTPS connection, or empty for plain HTTP
  * @param remoteAccess the separate listener for logins from other machines, if any
  * @param joinPortFingerprint the fingerprint of the certificate that this node presents to joining
  *     nodes; empty if it has no join port
@@ -21,7 +23,7 @@ public record Endpoint(
         String address,
         int port,
         SharedTokenAuth tokenAuth,
-        Optional<SSLContext> tls,
+        Optional<Supplier<SSLContext>> tls,
         Optional<RemoteAccess> remoteAccess,
         Optional<Fingerprint> joinPortFingerprint) {
     /**
@@ -30,7 +32,11 @@ public record Endpoint(
      */
     public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
-    public Endpoint(String address, int port, SharedTokenAuth tokenAuth, Optional<SSLContext> tls) {
+    public Endpoint(
+            String address,
+            int port,
+            SharedTokenAuth tokenAuth,
+            Optional<Supplier<SSLContext>> tls) {
         this(address, port, tokenAuth, tls, Optional.empty(), Optional.empty());
     }
 
@@ -44,14 +50,22 @@ public record Endpoint(
     }
 
     public Optional<Endpoint> remoteEndpoint() {
-        return remoteAccess.map(remote ->
-                new Endpoint(
-                        remote.address(),
-                        port,
-                        tokenAuth,
-                        Optional.of(remote.certificate().sslContext()),
-                        remoteAccess,
-                        joinPortFingerprint));
+        return remoteAccess.map(remote -> {
+            var context = remote.certificate().sslContext();
+            return new Endpoint(
+                    remote.address(),
+                    port,
+                    tokenAuth,
+                    Optional.of(() -> context),
+                    remoteAccess,
+                    joinPortFingerprint);
+        });
+    }
+
+    /** Returns empty unless the settings name a certificate. */
+    public Optional<RenewableCertificate> configuredCertificate() {
+        return tls.filter(RenewableCertificate.class::isInstance)
+                .map(RenewableCertificate.class::cast);
     }
 
     public Optional<String> remoteUrl() {

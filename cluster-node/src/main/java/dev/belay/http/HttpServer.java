@@ -52,7 +52,7 @@ public final class HttpServer {
         return endpoint.tls()
                 .map(tls ->
                         builder.enableHttps(
-                                ConnectionContext.httpsServer(() -> new HttpsRedirect(tls))))
+                                ConnectionContext.httpsServer(() -> new HttpsRedirect(tls.get()))))
                 .orElse(builder)
                 .connectionSource()
                 .mapAsyncUnordered(

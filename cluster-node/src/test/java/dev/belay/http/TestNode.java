@@ -52,7 +52,9 @@ public final class TestNode implements AutoCloseable {
     }
 
     public TestNode(SharedTokenAuth authenticator, Optional<SSLContext> tls) {
-        this(new Endpoint("127.0.0.1", 0, authenticator, tls), LIMITS);
+        this(
+                new Endpoint("127.0.0.1", 0, authenticator, tls.map(context -> () -> context)),
+                LIMITS);
     }
 
     TestNode(ApiLimits limits) {

@@ -64,7 +64,10 @@ class CrossSiteCheckTest {
             request = request.addHeader(RawHeader.create("Origin", origin));
         }
         return new CrossSiteCheck(
-                        new Endpoint("127.0.0.1", 7350, NO_TOKEN, tls), List.of(ALPHA), root)
+                        new Endpoint(
+                                "127.0.0.1", 7350, NO_TOKEN, tls.map(context -> () -> context)),
+                        List.of(ALPHA),
+                        root)
                 .findProblem(request);
     }
 
