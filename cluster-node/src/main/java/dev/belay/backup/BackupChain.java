@@ -61,7 +61,11 @@ public final class BackupChain {
     static Map<String, Set<String>> childrenByParent(Path backupsDirectory, String vm)
             throws IOException {
         var childrenByParent = new HashMap<String, Set<String>>();
-        for (var backup : BackupDirectory.listIn(backupsDirectory)) {
+        var index = BackupIndex.of(backupsDirectory);
+        index.parentsOfOthers(vm)
+                .forEach((child, parent) ->
+                        childrenByParent.computeIfAbsent(parent, _ -> new HashSet<>()).add(child));
+        for (var backup : index.candidatesFor(vm)) {
             var manifest = backup.manifest();
             var parents =
                     manifest.isEmpty() && backup.vmName().equals(vm)

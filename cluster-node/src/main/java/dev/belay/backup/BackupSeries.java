@@ -70,7 +70,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         var predecessorVmIds = new TreeSet<String>();
         var origins = new ArrayList<Origin>();
         // The VM may have been restored from another target directory.
-        var backups = new LinkedHashSet<>(BackupDirectory.listIn(target));
+        var backups = new LinkedHashSet<>(BackupIndex.of(target).newestCandidatesFor(vm));
         restoreSources.forEach(source -> backups.add(new BackupDirectory(source)));
         for (var backup : backups) {
             matchingOrigin(backup)
@@ -108,7 +108,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         : Math.min(
                                 keepCount > 0 ? keepCount : Integer.MAX_VALUE,
                                 BackupChain.DEFAULT_LENGTH);
-        return BackupDirectory.listIn(target).stream()
+        return BackupIndex.of(target).newestCandidatesFor(vm).stream()
                 .filter(backup -> !backup.isUnfinished() && matchingOrigin(backup).isPresent())
                 .flatMap(backup ->
                         sequenceOf(backup, nextOrigin)
@@ -211,7 +211,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         var warnings = new ArrayList<String>();
         var olderBackups = new ArrayList<NumberedBackup>();
         var unrelatedNames = new ArrayList<String>();
-        for (var backup : BackupDirectory.listIn(target)) {
+        for (var backup : BackupIndex.of(target).candidatesFor(vm)) {
             if (backup.isUnfinished()
                     || !backup.vmName().equals(vm)
                     || BackupChain.isMarkedRemoved(backup)) {
@@ -423,7 +423,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();
-        for (var backup : BackupDirectory.listIn(target)) {
+        for (var backup : BackupIndex.of(target).newestCandidatesFor(vm)) {
             if (backup.isUnfinished()
                     && matchingOrigin(backup).isPresent()
                     && !hasUnknownFiles(
