@@ -107,7 +107,7 @@ class LayeringTest {
     void featuresDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.feature",
-                "activity adoption alert backup drill encryption image importing link membership shutdown upgrade",
+                "activity adoption alert backup drill encryption history image importing link membership shutdown upgrade",
                 "access status",
                 "server vm",
                 ".");
@@ -206,6 +206,6 @@ class LayeringTest {
     void clusterModelAndRaftPackagesDependOnlyOnLowerLayers() {
         assertLayers("dev.belay.cluster", "liveness", "beacon lease version", ".");
         assertLayers("dev.belay.model", "spec", ".");
-        assertLayers("dev.belay.persistence.raft", ".", "voter", "store", "codec");
+        assertLayers("dev.belay.persistence.raft", ".", "history", "voter", "store", "codec");
     }
 }

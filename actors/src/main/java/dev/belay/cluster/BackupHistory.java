@@ -16,6 +16,8 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -23,7 +25,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.TreeMap;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * Derives the history of backups from the journal. It tracks the targets (parent directories) in
@@ -161,6 +165,59 @@ public final class BackupHistory {
                                 restoreSourceImages.getOrDefault(spec.name(), List.of()),
                                 recordedNames,
                                 previousBackups));
+    }
+
+    synchronized List<Object> save() {
+        var records = new ArrayList<Object>(List.of(new SavedModel.SavedClusterId(clusterId)));
+        new TreeMap<>(latestBackupsByTarget)
+                .forEach((target, backups) ->
+                        records.add(
+                                new SavedModel.SavedTarget(target, List.copyOf(backups.values()))));
+        Stream.concat(vmIds.keySet().stream(), scheduledBackups.keySet().stream())
+                .distinct()
+                .sorted(Comparator.comparing(VmName::value))
+                .forEach(vm ->
+                        records.add(
+                                new SavedModel.SavedSeries(
+                                        vm,
+                                        Optional.ofNullable(vmIds.get(vm)),
+                                        restoreSourceImages.getOrDefault(vm, List.of()),
+                                        List.copyOf(
+                                                scheduledBackups.getOrDefault(
+                                                        vm, new ArrayDeque<>())),
+                                        reverts.find(vm),
+                                        reverts.isRestored(vm))));
+        records.addAll(jobs.all());
+        records.addAll(owners.save());
+        return records;
+    }
+
+    /** A later state has a record for every name and target of an earlier one. */
+    synchronized void restore(List<Object> records) {
+        for (var record : records) {
+            switch (record) {
+                case SavedModel.SavedClusterId(var id) -> clusterId = id;
+                case SavedModel.SavedTarget(var target, var backups) -> {
+                    var byServer = new LinkedHashMap<ServerName, StoredBackup>();
+                    backups.forEach(backup -> byServer.put(backup.server(), backup));
+                    latestBackupsByTarget.put(target, byServer);
+                }
+                case SavedModel.SavedSeries series -> {
+                    series.vmId().ifPresent(id -> vmIds.put(series.vm(), id));
+                    restoreSourceImages.put(series.vm(), series.restoreSourceImages());
+                    scheduledBackups.compute(
+                            series.vm(),
+                            (_, _) ->
+                                    series.scheduledBackups().isEmpty()
+                                            ? null
+                                            : new ArrayDeque<>(series.scheduledBackups()));
+                    reverts.restore(series.vm(), series.beforeRevert(), series.isRestored());
+                }
+                default -> {}
+            }
+        }
+        jobs.restore(records);
+        owners.restore(records);
     }
 
     private static String targetOf(String directory) {

@@ -55,4 +55,13 @@ public final class BackupJobHistory {
     public synchronized Optional<JobResults> find(String job) {
         return Optional.ofNullable(resultsByJob.get(job));
     }
+
+    synchronized void restore(List<Object> records) {
+        resultsByJob.clear();
+        for (var record : records) {
+            if (record instanceof JobResults results) {
+                resultsByJob.put(results.job().name(), results);
+            }
+        }
+    }
 }

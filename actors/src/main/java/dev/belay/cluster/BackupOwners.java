@@ -14,10 +14,12 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -221,6 +223,75 @@ public final class BackupOwners {
         var scheduledVm = scheduledVms.get(name);
         return scheduledVm != null
                 && !scheduledVm.ownerState.equals(vmsNamed(name).getLast().ownerState);
+    }
+
+    synchronized List<Object> save() {
+        var records = new ArrayList<Object>();
+        var numbers = new IdentityHashMap<OwnerState, Integer>();
+        for (var name :
+                byName.keySet().stream().sorted(Comparator.comparing(VmName::value)).toList()) {
+            for (var vm : vmsNamed(name)) {
+                var owner = vm.ownerState;
+                int number = numbers.getOrDefault(owner, numbers.size());
+                if (numbers.put(owner, number) == null) {
+                    records.add(
+                            new SavedModel.SavedOwner(
+                                    List.copyOf(owner.targetDirectories),
+                                    owner.snapshots,
+                                    owner.damage));
+                    new TreeMap<>(owner.diskNamesByBackup)
+                            .forEach((backup, disks) ->
+                                    records.add(
+                                            new SavedModel.SavedBackup(
+                                                    number,
+                                                    backup,
+                                                    disks,
+                                                    Optional.ofNullable(
+                                                            owner.completionTimes.get(backup)))));
+                }
+                records.add(
+                        new SavedModel.SavedOwnedVm(
+                                number,
+                                vm.id,
+                                vm.spec,
+                                vm.deletion,
+                                vm.equals(scheduledVms.get(name))));
+            }
+        }
+        return records;
+    }
+
+    synchronized void restore(List<Object> records) {
+        byName.clear();
+        byId.clear();
+        scheduledVms.clear();
+        var owners = new ArrayList<OwnerState>();
+        for (var record : records) {
+            switch (record) {
+                case SavedModel.SavedOwner saved -> {
+                    var owner = new OwnerState();
+                    owner.targetDirectories.addAll(saved.targetDirectories());
+                    owner.snapshots = saved.snapshots();
+                    owner.damage = saved.damage();
+                    owners.add(owner);
+                }
+                case SavedModel.SavedBackup(var owner, var name, var disks, var completedAt) -> {
+                    owners.get(owner).diskNamesByBackup.put(name, disks);
+                    completedAt.ifPresent(at -> owners.get(owner).completionTimes.put(name, at));
+                }
+                case SavedModel.SavedOwnedVm saved -> {
+                    var vm = new VmRecord(saved.id(), saved.spec());
+                    vm.ownerState = owners.get(saved.owner());
+                    vm.deletion = saved.deletion();
+                    byName.computeIfAbsent(vm.spec.name(), _ -> new ArrayList<>()).add(vm);
+                    byId.put(vm.id, vm);
+                    if (saved.hasSchedule()) {
+                        scheduledVms.put(vm.spec.name(), vm);
+                    }
+                }
+                default -> {}
+            }
+        }
     }
 
     private BackupOwner toOwner(VmRecord vm) {

@@ -3,20 +3,13 @@ package dev.belay.cluster;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.decision.Singleton;
-import dev.belay.decision.access.AccessEvent;
-import dev.belay.decision.access.Accounts;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterState;
-import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.DisarmPeriod;
-import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.status.ValidityPeriod;
-import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.placement.FailoverCapacity;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
@@ -42,12 +35,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,7 +53,6 @@ import org.slf4j.event.Level;
 public final class ClusterModel implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterModel.class);
     private static final int PAGE_SIZE = 500;
-    private static final Comparator<VmName> BY_NAME = Comparator.comparing(VmName::value);
 
     /**
      * A server that responds again still counts as unresponsive for this period. The delay gives a
@@ -72,25 +62,11 @@ public final class ClusterModel implements AutoCloseable {
 
     private final JournalFeed feed;
     private final DisarmCountdown disarmCountdown;
-    private final Map<VmName, VmState> vms = new ConcurrentHashMap<>();
-
-    // The following maps hold subsets of the VMs, so that callers need not scan all VMs.
-    private final Map<VmName, Present> existingVms = new ConcurrentSkipListMap<>(BY_NAME);
-    private final Map<VmName, Present> activeVms = new ConcurrentSkipListMap<>(BY_NAME);
-    private final Map<VmName, Present> vmsClaimingMemory = new ConcurrentSkipListMap<>(BY_NAME);
-
-    private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
-    private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
-
-    private final Map<VmName, Present> vmsWithStartDependencies = new ConcurrentHashMap<>();
+    private final ClusterProjection projection = new ClusterProjection();
 
     /** The start times of recently started VMs. */
     private final Map<VmName, Instant> bootingVms = new ConcurrentHashMap<>();
 
-    private final Map<VmName, OutdatedCopies> outdatedCopies = new ConcurrentHashMap<>();
-    private final BackupHistory backupHistory = new BackupHistory();
-    private final UnfinishedRenames renames = new UnfinishedRenames();
-    private final Singletons singletons = new Singletons();
     private final Semaphore appendSignal = new Semaphore(1);
     private final Thread readerThread;
 
@@ -98,10 +74,6 @@ public final class ClusterModel implements AutoCloseable {
     private boolean lastReadFailed;
 
     private volatile long lastReadOffset;
-
-    private volatile ClusterState clusterState = ClusterState.INITIAL;
-
-    private volatile Map<Accounts.Token, ValidityPeriod> tokenLifetimes = Map.of();
 
     private volatile Set<ServerName> directlyReachableNodes = Set.of();
 
@@ -152,7 +124,16 @@ public final class ClusterModel implements AutoCloseable {
         while (true) {
             try {
                 long endOffset = feed.newestOffset();
-                var page = feed.read(nextOffset, PAGE_SIZE).toCompletableFuture().get();
+                List<JournalFeed.Entry> page;
+                try {
+                    page = feed.read(nextOffset, PAGE_SIZE).toCompletableFuture().get();
+                } catch (ExecutionException e) {
+                    if (!(e.getCause() instanceof JournalFeed.TrimmedException trimmed)) {
+                        throw e;
+                    }
+                    nextOffset = skipToCheckpoint(trimmed.trimmedTo());
+                    continue;
+                }
                 for (var entry : page) {
                     applyEntry(entry);
                     nextOffset = entry.offset() + 1;
@@ -181,41 +162,11 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     private void applyEntry(JournalFeed.Entry entry) {
-        var entityName = entry.persistenceId().substring(entry.persistenceId().indexOf('|') + 1);
+        if (entry.event() instanceof VmEvent.VmStarted started) {
+            markBooting(new VmName(ClusterProjection.entityName(entry)), started.at());
+        }
         try {
-            backupHistory.apply(entry);
-            switch (entry.event()) {
-                case VmEvent event -> {
-                    var name = new VmName(entityName);
-                    if (event instanceof VmEvent.VmStarted) {
-                        markBooting(name, event.at());
-                    }
-                    var before = vm(name);
-                    var after = VmEventHandler.apply(before, event);
-                    outdatedCopies.put(name, outdatedCopies(name).after(before, event, after));
-                    // VmRenamer relies on this order.
-                    renames.apply(name, event);
-                    storeVm(name, after);
-                    backupHistory.applyVmTransition(before, event, after);
-                }
-                case ServerEvent event -> {
-                    var name = new ServerName(entityName);
-                    servers.put(
-                            name,
-                            ServerEventApplier.apply(
-                                    servers.getOrDefault(name, ServerEventApplier.INITIAL_STATE),
-                                    event));
-                }
-                case ClusterEvent event -> {
-                    clusterState = ClusterStateMachine.apply(clusterState, event);
-                    startDisarmCountdown(event);
-                }
-                case AccessEvent event -> {
-                    singletons.apply(event);
-                    recordTokenLifetimes(event.at());
-                }
-                default -> singletons.apply(entry.event());
-            }
+            projection.apply(entry);
         } catch (RuntimeException e) {
             LOG.error(
                     "event at offset {} of {} is inconsistent with earlier events; the displayed state may be wrong",
@@ -223,26 +174,26 @@ public final class ClusterModel implements AutoCloseable {
                     entry.persistenceId(),
                     e);
         }
-        // Update the sequence number last. If a caller reads this number and then the state, the
-        // state must include all events up to that number.
-        lastSequenceNrs.merge(entry.persistenceId(), entry.sequenceNr(), Math::max);
+        if (entry.event() instanceof ClusterEvent event) {
+            startDisarmCountdown(event);
+        }
         changeCount.incrementAndGet();
     }
 
-    /** Records when each token was issued, because the account state does not store that time. */
-    private void recordTokenLifetimes(Instant at) {
-        var previousLifetimes = tokenLifetimes;
-        tokenLifetimes =
-                state(Singletons.ACCOUNTS).tokens().stream()
-                        .collect(
-                                Collectors.toUnmodifiableMap(
-                                        token -> token,
-                                        token ->
-                                                previousLifetimes.getOrDefault(
-                                                        token,
-                                                        new ValidityPeriod(
-                                                                at,
-                                                                token.credential().expiresAt()))));
+    /** Replaces the trimmed events with a checkpoint, and returns the offset that follows it. */
+    private long skipToCheckpoint(long trimmedTo) throws ExecutionException {
+        try {
+            var checkpoint =
+                    feed.loadCheckpoint(ClusterProjection.NAME, trimmedTo)
+                            .orElseThrow(() ->
+                                    new IllegalStateException(
+                                            "no voter has a readable checkpoint"));
+            projection.restore(checkpoint.records());
+            changeCount.incrementAndGet();
+            return checkpoint.offset() + 1;
+        } catch (RuntimeException e) {
+            throw new ExecutionException(e);
+        }
     }
 
     /**
@@ -258,31 +209,6 @@ public final class ClusterModel implements AutoCloseable {
                         bootingVms.remove(name, at);
                         changeCount.incrementAndGet();
                     });
-        }
-    }
-
-    private void storeVm(VmName name, VmState state) {
-        vms.put(name, state);
-        updateIndex(
-                vmsWithStartDependencies,
-                name,
-                state,
-                state instanceof Present present && !present.spec().startAfter().isEmpty());
-        updateIndex(existingVms, name, state, true);
-        updateIndex(activeVms, name, state, !VmPendingActions.isIdle(state));
-        updateIndex(
-                vmsClaimingMemory,
-                name,
-                state,
-                VmPriority.memoryClaim(state, Optional.empty()).isPresent());
-    }
-
-    private static void updateIndex(
-            Map<VmName, Present> index, VmName name, VmState state, boolean included) {
-        if (included && state instanceof Present present) {
-            index.put(name, present);
-        } else {
-            index.remove(name);
         }
     }
 
@@ -302,11 +228,11 @@ public final class ClusterModel implements AutoCloseable {
      * is none.
      */
     public long lastSequenceNr(String persistenceId) {
-        return lastSequenceNrs.getOrDefault(persistenceId, 0L);
+        return projection.lastSequenceNrs.getOrDefault(persistenceId, 0L);
     }
 
     public UnfinishedRenames renames() {
-        return renames;
+        return projection.renames;
     }
 
     public boolean hasReadUpTo(long offset) {
@@ -375,14 +301,15 @@ public final class ClusterModel implements AutoCloseable {
         boolean responding =
                 firstResponseAt != null && firstResponseAt.isOlderThan(RECONNECT_GRACE_PERIOD);
         return !responding
-                && servers.get(member.server()) instanceof ServerState.Registered registered
+                && projection.servers.get(member.server())
+                        instanceof ServerState.Registered registered
                 && registered.server().incarnation().equals(member.incarnation());
     }
 
     /** Returns whether the server is live and any VM is permitted to run there. */
     public boolean mayBeRunningVms(ServerName name) {
         return server(name).flatMap(ServerState::asLive).isPresent()
-                && activeVms.values().stream()
+                && projection.activeVms.values().stream()
                         .flatMap(vm ->
                                 Stream.concat(
                                         ReplicaIds.current(vm).stream(),
@@ -392,7 +319,7 @@ public final class ClusterModel implements AutoCloseable {
 
     /** Returns the existing VMs, sorted by name. The map reflects later changes. */
     public Map<VmName, Present> vms() {
-        return Collections.unmodifiableMap(existingVms);
+        return Collections.unmodifiableMap(projection.existingVms);
     }
 
     /**
@@ -401,7 +328,7 @@ public final class ClusterModel implements AutoCloseable {
      * changes.
      */
     public Map<VmName, Present> activeVms() {
-        return Collections.unmodifiableMap(activeVms);
+        return Collections.unmodifiableMap(projection.activeVms);
     }
 
     /**
@@ -413,24 +340,24 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     public VmState vm(VmName name) {
-        return vms.getOrDefault(name, VmEventHandler.INITIAL_STATE);
+        return projection.vms.getOrDefault(name, VmEventHandler.INITIAL_STATE);
     }
 
     public Optional<ServerState> server(ServerName name) {
-        return Optional.ofNullable(servers.get(name));
+        return Optional.ofNullable(projection.servers.get(name));
     }
 
     public Map<ServerName, ServerState> servers() {
-        return Map.copyOf(servers);
+        return Map.copyOf(projection.servers);
     }
 
     /** Returns the state of an entity that exists once per cluster, such as the user accounts. */
     public <S> S state(Singleton<?, ?, S> singleton) {
-        return singletons.state(singleton);
+        return projection.singletons.state(singleton);
     }
 
     public List<Concern> tokenExpiryConcerns(Instant now) {
-        return tokenLifetimes.entrySet().stream()
+        return projection.tokenLifetimes.entrySet().stream()
                 .flatMap(entry ->
                         entry
                                 .getValue()
@@ -440,16 +367,17 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     public OutdatedCopies outdatedCopies(VmName vm) {
-        return outdatedCopies.getOrDefault(vm, OutdatedCopies.NONE);
+        return projection.outdatedCopies.getOrDefault(vm, OutdatedCopies.NONE);
     }
 
     public BackupHistory backupHistory() {
-        return backupHistory;
+        return projection.backupHistory;
     }
 
     /** Returns the cluster state, with any disarm period converted to this node's clock. */
     public ClusterState cluster() {
-        return clusterState
+        var state = projection.clusterState;
+        return state
                         instanceof
                         ClusterState.FailoverDisabled(
                                 var disarmNumber,
@@ -459,7 +387,7 @@ public final class ClusterModel implements AutoCloseable {
                         disarmNumber,
                         disarmCountdown.toLocalClock(disarmNumber, disarmPeriod),
                         leaseTerms)
-                : clusterState;
+                : state;
     }
 
     /**
@@ -483,7 +411,7 @@ public final class ClusterModel implements AutoCloseable {
     private ClusterView buildView(Optional<DisarmPeriod> disarmPeriod) {
         var baseView =
                 new ClusterView(
-                        servers.entrySet().stream()
+                        projection.servers.entrySet().stream()
                                 .filter(entry ->
                                         !state(Singletons.MEMBERS)
                                                 .formerNames()
@@ -493,15 +421,15 @@ public final class ClusterModel implements AutoCloseable {
                                         serverView(entry.getKey(), entry.getValue()).stream())
                                 .toList(),
                         disarmPeriod,
-                        vmsClaimingMemory.values().stream()
+                        projection.vmsClaimingMemory.values().stream()
                                 .flatMap(vm -> VmPriority.memoryClaim(vm, disarmPeriod).stream())
                                 .toList());
         var dependencies =
-                vmsWithStartDependencies.values().stream()
+                projection.vmsWithStartDependencies.values().stream()
                         .flatMap(vm -> vm.spec().startAfter().stream())
                         .collect(toSet());
         return StartOrder.withRelatedVms(
-                baseView, activeVms.values(), bootingVms::containsKey, dependencies);
+                baseView, projection.activeVms.values(), bootingVms::containsKey, dependencies);
     }
 
     /**
@@ -517,7 +445,7 @@ public final class ClusterModel implements AutoCloseable {
             return cached.view();
         }
         var viewWithShortages =
-                view.withShortages(FailoverCapacity.shortages(view, activeVms.values()));
+                view.withShortages(FailoverCapacity.shortages(view, projection.activeVms.values()));
         cachedDisplayView = new CachedView(currentChangeCount, viewWithShortages);
         return viewWithShortages;
     }
@@ -527,7 +455,7 @@ public final class ClusterModel implements AutoCloseable {
      * ignored, VMs that start together would all be placed on the same server.
      */
     private int pendingReservationsMiB(ServerName server, ServerState.Live state) {
-        return activeVms.values().stream()
+        return projection.activeVms.values().stream()
                 .filter(vm ->
                         vm instanceof VmState.Placing placing && placing.candidate().equals(server))
                 .filter(vm -> !state.reservations().containsKey(vm.name()))

@@ -56,4 +56,16 @@ final class RevertHistory {
         vmsBeforeRevert.remove(name);
         restoredVms.remove(name);
     }
+
+    boolean isRestored(VmName name) {
+        return restoredVms.contains(name);
+    }
+
+    void restore(VmName name, Optional<Vm> beforeRevert, boolean isRestored) {
+        forget(name);
+        beforeRevert.ifPresent(vm -> vmsBeforeRevert.put(name, vm));
+        if (isRestored) {
+            restoredVms.add(name);
+        }
+    }
 }

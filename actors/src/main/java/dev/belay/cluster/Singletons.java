@@ -250,4 +250,16 @@ public final class Singletons {
                             .apply(state(singleton), singleton.eventType().cast(event)));
         }
     }
+
+    /** Returns the states in the order of {@link #ALL}. */
+    List<Object> save() {
+        return ALL.stream().<Object>map(this::state).toList();
+    }
+
+    /** Ignores anything but the state of a singleton. */
+    void restore(Object state) {
+        ALL.stream()
+                .filter(singleton -> singleton.emptyState().getClass().isInstance(state))
+                .forEach(singleton -> states.put(singleton.id(), state));
+    }
 }

@@ -3,6 +3,7 @@ package dev.belay.cluster;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.VmName;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** Tracks the VMs that a rename has deleted, but not created again. This class is thread-safe. */
@@ -23,5 +24,9 @@ public final class UnfinishedRenames {
 
     public Map<VmName, VmEvent.VmRenamed> byOldName() {
         return Map.copyOf(byOldName);
+    }
+
+    void restore(VmName vm, Optional<VmEvent.VmRenamed> rename) {
+        byOldName.compute(vm, (_, _) -> rename.orElse(null));
     }
 }

@@ -13,6 +13,7 @@ import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -45,6 +46,16 @@ class ClusterModelTest {
                             .filter(entry -> entry.offset() >= from)
                             .limit(maxPageSize)
                             .toList());
+        }
+
+        @Override
+        public Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
+            return Optional.empty();
+        }
+
+        @Override
+        public ArchivePage readArchive(long from, Optional<Instant> since, long trimmedTo) {
+            throw new UnsupportedOperationException();
         }
 
         @Override

@@ -72,6 +72,7 @@ final class KnownKeys {
         register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote", "cluster.power-off");
         register(SettingType.oneOf("3", "5", "0"), "cluster.voters");
         register(new MebibytesSetting(), "server.memory-mib");
+        register(new IntegerSetting(10, 1_000_000), "journal.checkpoint-events");
         register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");
         register(
                 SettingType.onOrOff(),
@@ -99,6 +100,10 @@ final class KnownKeys {
                 "cluster.version-after");
         register(DurationSetting.withMinUnitlessMillis(100).orOff(), "fencing.after-silence");
         register(DurationSetting.typicallyMinutesOrHours().orOff(), "mirror.compare-interval");
+        register(
+                DurationSetting.typicallyMinutesOrHours(),
+                "journal.checkpoint-age",
+                "journal.archive-retention");
         register(
                 DurationSetting.withMinUnitlessMillis(10),
                 "journal.election-timeout-min",

@@ -15,11 +15,21 @@ import java.util.function.Supplier;
  */
 public final class StatusSources {
     private final List<Supplier<List<Concern>>> concernSources = new CopyOnWriteArrayList<>();
+    private final List<Supplier<List<Concern>>> ownConcernSources = new CopyOnWriteArrayList<>();
     private volatile Function<ServerName, Optional<NodeReport>> reportLookup =
             _ -> Optional.empty();
 
     public void addConcernSource(Supplier<List<Concern>> source) {
         concernSources.add(source);
+    }
+
+    /** Adds problems that only this node can detect. They reach the other nodes in its report. */
+    public void addOwnConcernSource(Supplier<List<Concern>> source) {
+        ownConcernSources.add(source);
+    }
+
+    public List<Concern> ownConcerns() {
+        return ownConcernSources.stream().flatMap(source -> source.get().stream()).toList();
     }
 
     public void setReportLookup(Function<ServerName, Optional<NodeReport>> lookup) {

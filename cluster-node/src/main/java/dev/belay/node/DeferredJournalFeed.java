@@ -1,7 +1,9 @@
 package dev.belay.node;
 
 import dev.belay.cluster.JournalFeed;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -19,6 +21,16 @@ final class DeferredJournalFeed implements JournalFeed {
     @Override
     public CompletionStage<List<Entry>> read(long fromOffset, int maxEntries) {
         return delegate.thenCompose(feed -> feed.read(fromOffset, maxEntries));
+    }
+
+    @Override
+    public Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
+        return delegate.join().loadCheckpoint(projection, minOffset);
+    }
+
+    @Override
+    public ArchivePage readArchive(long from, Optional<Instant> since, long trimmedTo) {
+        return delegate.join().readArchive(from, since, trimmedTo);
     }
 
     @Override

@@ -18,6 +18,7 @@ import dev.belay.feature.backup.BackupFeature;
 import dev.belay.feature.drill.DrillFeature;
 import dev.belay.feature.drill.DrillRunner;
 import dev.belay.feature.encryption.EncryptionFeature;
+import dev.belay.feature.history.HistoryFeature;
 import dev.belay.feature.image.ImageFeature;
 import dev.belay.feature.importing.ImportFeature;
 import dev.belay.feature.link.LinkFeature;
@@ -128,7 +129,11 @@ final class Features {
         addAndStartAfterCatchUp(ImportFeature.of(node, stagingArea));
         addAndStartAfterCatchUp(AdoptionFeature.of(node, stagingArea));
         addAndStartAfterCatchUp(ServerFeature.of(node));
-        addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
+        var history = new HistoryFeature(node, Projections.ALL);
+        addAndStart(history.toFeature());
+        addAndStart(
+                StatusFeature.of(
+                        node, dependencies.feed(), dependencies.leaseRenewer(), history::size));
         addAndStartAfterCatchUp(ActivityFeature.of(node, dependencies.feed()));
         addAndStartAfterCatchUp(DrillFeature.of(node, dependencies.drills()));
         addAndStartAfterCatchUp(BackupFeature.of(node));

@@ -1,8 +1,11 @@
 package dev.belay.node;
 
 import dev.belay.cluster.JournalFeed;
+import dev.belay.os.FutureFailures;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -32,10 +35,20 @@ final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
                     return entries;
                 })
                 .exceptionallyCompose(failure ->
-                        shouldRetry
+                        shouldRetry && !(FutureFailures.unwrap(failure) instanceof TrimmedException)
                                 ? CompletableFuture.runAsync(() -> {}, retryExecutor)
                                         .thenCompose(_ -> read(fromOffset, maxEntries))
                                 : CompletableFuture.failedStage(failure));
+    }
+
+    @Override
+    public Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
+        return delegate.loadCheckpoint(projection, minOffset);
+    }
+
+    @Override
+    public ArchivePage readArchive(long from, Optional<Instant> since, long trimmedTo) {
+        return delegate.readArchive(from, since, trimmedTo);
     }
 
     @Override

@@ -25,7 +25,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.apache.pekko.persistence.typed.PersistenceId;
 
-/** Replays a copy of the cluster log, and appends the events of a recovery to that copy. */
+/**
+ * Recovers the entities from a copy of the cluster log, and appends the events of a recovery to
+ * that copy.
+ */
 final class RecoveredState {
     private final OfflineJournal journal;
 
@@ -35,16 +38,21 @@ final class RecoveredState {
     private final Map<String, ServerState> servers = new TreeMap<>();
     private MemberList members = MemberList.EMPTY;
     private ClusterShutdown shutdown = ClusterShutdown.NONE;
-    private Instant lastChange = Instant.EPOCH;
+    private final Instant lastChange;
 
     RecoveredState(OfflineJournal journal) {
         this.journal = journal;
-        journal.forEachEvent((id, event) -> {
-            apply(id, event);
-            if (event instanceof JournalEvent stored) {
-                lastChange = stored.at();
+        var history = journal.history();
+        for (var id : history.entities().persistenceIds()) {
+            switch (history.entities().stateOf(id)) {
+                case VmState vm -> vms.put(id, vm);
+                case ServerState server -> servers.put(id, server);
+                case MemberList list -> members = list;
+                case ClusterShutdown state -> shutdown = state;
+                default -> {}
             }
-        });
+        }
+        lastChange = history.lastEventAt();
     }
 
     private void apply(String id, Object event) {
@@ -100,7 +108,7 @@ final class RecoveredState {
     private void append(String id, List<? extends JournalEvent> events) throws IOException {
         for (var event : events) {
             apply(id, event);
-            journal.append(id, event);
+            journal.append(id, List.of(event));
         }
     }
 

@@ -1163,7 +1163,7 @@ paths:
       x-role: viewer
       summary: 'Get cluster health, with one problem and remedy per root cause'
       responses:
-        '200': {description: This node's view. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/Status'}}}}
+        '200': {description: This node's view. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/NodeStatus'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -1886,7 +1886,7 @@ paths:
         - {name: by, in: query, description: Only requests by this user or token (events of type Asked), schema: {type: string}}
         - {name: since, in: query, description: 'Only events from this time on', schema: {type: string, format: date-time}}
       responses:
-        '200': {description: One page. Continue with from=next, content: {application/json: {schema: {$ref: '#/components/schemas/Events'}}}}
+        '200': {description: 'One page, from the cluster log or its archive. Continue with from=next until next stays the same, even after an empty page', content: {application/json: {schema: {$ref: '#/components/schemas/Events'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -3327,6 +3327,19 @@ components:
         scope: {type: string, description: A summary of the VMs and servers covered}
         act: {type: boolean, description: Whether an administrator needs to act}
         concerns: {type: array, items: {$ref: '#/components/schemas/Concern'}, description: 'Problems, most urgent first'}
+    NodeStatus:
+      allOf:
+        - {$ref: '#/components/schemas/Status'}
+        - {type: object, properties: {log: {$ref: '#/components/schemas/LogSize'}}}
+    LogSize:
+      type: object
+      description: 'The size of the cluster log on this node. Only a voter that has caught up reports it'
+      required: [events, bytes, archiveBytes, freeBytes]
+      properties:
+        events: {type: integer, format: int64, description: The events that are not trimmed}
+        bytes: {type: integer, format: int64, description: Without the archive}
+        archiveBytes: {type: integer, format: int64}
+        freeBytes: {type: integer, format: int64, description: On its file system}
     Concern:
       type: object
       description: 'A problem, reported once per root cause'
@@ -3799,7 +3812,7 @@ components:
         name: {type: string}
         sequenceNr: {type: integer, format: int64}
         at: {type: string, format: date-time, nullable: true}
-        event: {type: object, additionalProperties: true, description: The event's type and fields}
+        event: {type: object, additionalProperties: true, description: 'The type and fields of the event. The type EventsMissing stands for the offsets from and to, which have expired or cannot be read. It passes every filter'}
     Live:
       type: object
       required: [live]

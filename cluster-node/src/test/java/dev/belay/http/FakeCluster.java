@@ -55,6 +55,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.FailureForecaster;
+import dev.belay.decision.status.LogSize;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.OutdatedCopies;
@@ -68,6 +69,7 @@ import dev.belay.feature.access.AccountStore;
 import dev.belay.feature.access.TokenSessions;
 import dev.belay.feature.activity.ActivityFeature;
 import dev.belay.feature.activity.ActivityLog;
+import dev.belay.feature.activity.ActivityProjection;
 import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.DeliveryResult;
@@ -85,6 +87,7 @@ import dev.belay.feature.membership.MembershipResource;
 import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.shutdown.ShutdownFeature;
 import dev.belay.feature.status.ClusterObserver;
+import dev.belay.feature.status.EventView;
 import dev.belay.feature.status.MetricsResource;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.LowestVersionGuard;
@@ -903,6 +906,8 @@ public final class FakeCluster
         return readiness;
     }
 
+    public volatile Optional<LogSize> logSize = Optional.empty();
+
     public static final class FakeFeed implements JournalFeed {
         private final List<Entry> entries = new ArrayList<>();
         public final List<Runnable> listeners = new CopyOnWriteArrayList<>();
@@ -917,9 +922,33 @@ public final class FakeCluster
 
         @Override
         public synchronized CompletionStage<List<Entry>> read(long from, int max) {
+            if (from <= trimmedTo) {
+                return CompletableFuture.failedFuture(new TrimmedException(trimmedTo));
+            }
             return CompletableFuture.completedFuture(
                     List.copyOf(
                             entries.stream().filter(e -> e.offset() >= from).limit(max).toList()));
+        }
+
+        /** The events above {@code expiredTo} and up to {@code trimmedTo} are in the archive. */
+        public volatile long trimmedTo;
+
+        public volatile long expiredTo;
+
+        @Override
+        public synchronized Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
+            var state = new ActivityProjection();
+            entries.stream().limit(trimmedTo).forEach(state::apply);
+            return Optional.of(new Checkpoint(trimmedTo, state.save()));
+        }
+
+        @Override
+        public synchronized ArchivePage readArchive(long from, Optional<Instant> since, long end) {
+            long first = Math.max(from, expiredTo + 1);
+            return new ArchivePage(
+                    from,
+                    first,
+                    entries.stream().limit(end).skip(first - 1).map(EventView::toLine).toList());
         }
 
         @Override
@@ -997,6 +1026,7 @@ public final class FakeCluster
                         () -> List.of(lockstepStatistics(new VmName("web"))),
                         this::leaseRenewals,
                         () -> DurationHistogram.Snapshot.EMPTY,
+                        () -> logSize,
                         loadHistory::latestSamples);
         var resources =
                 Stream.of(

@@ -12,13 +12,14 @@ import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.LogSize;
 import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.status.VmForecast;
+import dev.belay.decision.task.Activity;
 import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.feature.access.AccessResource;
 import dev.belay.feature.access.SessionResource;
-import dev.belay.feature.activity.Activity;
 import dev.belay.feature.backup.BackupCatalog;
 import dev.belay.feature.backup.BackupInventoryResource;
 import dev.belay.feature.backup.BackupJobResource;
@@ -185,6 +186,7 @@ class OpenApiTest {
                 Arguments.of("VmLine", OverviewView.VmSummary.class),
                 Arguments.of("Passage", OverviewView.FailoverSummary.class),
                 Arguments.of("Status", HealthSummary.class),
+                Arguments.of("LogSize", LogSize.class),
                 Arguments.of("Concern", Concern.class),
                 Arguments.of("Forecast", Forecast.class),
                 Arguments.of("Fate", VmForecast.class),

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.JournalFeed;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -27,6 +29,16 @@ class StartupRetryingFeedTest {
         @Override
         public CompletionStage<List<Entry>> read(long fromOffset, int maxEntries) {
             return responses.remove();
+        }
+
+        @Override
+        public Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
+            return Optional.empty();
+        }
+
+        @Override
+        public ArchivePage readArchive(long from, Optional<Instant> since, long trimmedTo) {
+            throw new UnsupportedOperationException();
         }
 
         @Override

@@ -13,7 +13,10 @@ public enum ClusterFeature {
     VM_ID_LISTS(5),
 
     /** Disk copies are stamped, and the cluster log records their verdicts and comparisons. */
-    COPY_CHECKS(5);
+    COPY_CHECKS(5),
+
+    /** The cluster log is checkpointed and trimmed, and voters keep an archive. */
+    LOG_TRIMMING(5);
 
     private final int version;
 

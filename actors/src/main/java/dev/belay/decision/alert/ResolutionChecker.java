@@ -5,6 +5,7 @@ import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.status.BackupDamageConcern;
 import dev.belay.decision.status.BackupJobConcerns;
+import dev.belay.decision.status.ClusterLogConcerns;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
@@ -54,6 +55,9 @@ public record ResolutionChecker(
             return RESOLVED;
         }
         var subject = concern.id().split("/", -1)[1];
+        if (concern.id().startsWith(ClusterLogConcerns.ID_PREFIX)) {
+            return selfReportedOutcome(subject);
+        }
         return switch (concern.kind()) {
             case VOTES, DISARMED -> RESOLVED;
             case VM -> vmOutcome(concern);

@@ -74,6 +74,11 @@ public record Attempts(
                                         schedule.apply(attempt.endedAt()))));
     }
 
+    /** Returns whether the run that is due and the one after it have both had their time. */
+    boolean hasMissedTwoRuns(Instant now, UnaryOperator<Instant> schedule) {
+        return now.isAfter(schedule.apply(schedule.apply(dueAt(now, schedule))));
+    }
+
     boolean needsAttention(Instant now, UnaryOperator<Instant> schedule) {
         return lastFailure.isPresent()
                 || now.isAfter(dueAt(now, schedule).plus(BackupPlan.OVERDUE_AFTER));

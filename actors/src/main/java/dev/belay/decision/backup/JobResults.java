@@ -129,6 +129,13 @@ public record JobResults(
                 .map(BackupPlan.BackupAttempt::detail)
                 .or(() ->
                         Optional.of(
+                                        "It has missed two runs. The job's backups may take longer than its interval, or the VM was busy or unavailable")
+                                .filter(_ ->
+                                        step.kind() == Kind.BACKUP
+                                                && attemptsInRound(step)
+                                                        .hasMissedTwoRuns(now, job::nextRunAfter)))
+                .or(() ->
+                        Optional.of(
                                         "It was due more than %d hours ago"
                                                 .formatted(BackupPlan.OVERDUE_AFTER.toHours()))
                                 .filter(_ ->

@@ -48,6 +48,15 @@ public final class StatusCommands {
         private static void printStatus(PrintWriter out, JsonNode status) {
             var scope = status.path("scope").asText();
             out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
+            var log = status.path("log");
+            if (log.isObject()) {
+                out.println(
+                        "Cluster log on this node: %d events in %d MiB, and %d MiB in the archive."
+                                .formatted(
+                                        log.path("events").asLong(),
+                                        Math.ceilDiv(log.path("bytes").asLong(), 1 << 20),
+                                        Math.ceilDiv(log.path("archiveBytes").asLong(), 1 << 20)));
+            }
             for (var concern : status.path("concerns")) {
                 out.println();
                 out.println(concern.path("title").asText());

@@ -5,6 +5,8 @@ import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.os.PeriodicTask;
+import dev.belay.tls.RenewableCertificate;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
@@ -13,13 +15,26 @@ import java.util.List;
  * {@code belay status} lists.
  */
 public final class AccessFeature {
+    private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofSeconds(5);
+
     private AccessFeature() {}
 
     public static Feature of(NodeContext node, AccountCache accounts) {
         node.statusSources()
                 .addConcernSource(() -> node.model().tokenExpiryConcerns(Instant.now()));
+        var certificate = node.settings().httpEndpoint().configuredCertificate();
+        certificate.ifPresent(served ->
+                node.statusSources()
+                        .addOwnConcernSource(() ->
+                                served.concerns(node.settings().self().name(), Instant.now())));
         return new Feature(
                 api -> resources(api, accounts),
+                new PeriodicTask(
+                        "certificate",
+                        "look for a renewed certificate",
+                        CERTIFICATE_CHECK_INTERVAL,
+                        () -> CERTIFICATE_CHECK_INTERVAL,
+                        () -> certificate.ifPresent(RenewableCertificate::reload)),
                 new PeriodicTask("known-accounts", "record that accounts exist", accounts::refresh),
                 new PeriodicTask(
                         "revoked-sessions",

@@ -1,17 +1,11 @@
 package dev.belay.feature.activity;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.decision.access.AuditRecord;
-import dev.belay.decision.task.ClusterTasks;
-import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.task.Activity;
 import dev.belay.http.HandlerGroup;
-import dev.belay.model.JournalEvent;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -26,10 +20,7 @@ public final class ActivityLog {
 
     private final JournalFeed feed;
     private final Semaphore lock = new Semaphore(1, true);
-    private final ActivityEntries entries = new ActivityEntries();
-    private final VmActivities vms = new VmActivities(entries);
-    private final ClusterActivities cluster = new ClusterActivities(entries);
-    private final List<JournalFeed.Entry> openCommit = new ArrayList<>();
+    private final ActivityProjection projection = new ActivityProjection();
     private long nextOffset = 1;
 
     public ActivityLog(JournalFeed feed) {
@@ -50,7 +41,8 @@ public final class ActivityLog {
         try {
             boolean isComplete = readNewEvents();
             return new Page(
-                    entries.newestFirst(beforeId).filter(filter).limit(max).toList(), isComplete);
+                    projection.newestFirst(beforeId).filter(filter).limit(max).toList(),
+                    isComplete);
         } finally {
             lock.release();
         }
@@ -71,65 +63,29 @@ public final class ActivityLog {
             if (deadline.hasPassed()) {
                 return false;
             }
-            var page = HandlerGroup.await(feed.read(nextOffset, PAGE_SIZE), MAX_READ_TIME);
+            List<JournalFeed.Entry> page;
+            try {
+                page = HandlerGroup.await(feed.read(nextOffset, PAGE_SIZE), MAX_READ_TIME);
+            } catch (JournalFeed.TrimmedException e) {
+                var checkpoint =
+                        HandlerGroup.callBlocking(
+                                () -> feed.loadCheckpoint(ActivityProjection.NAME, e.trimmedTo()));
+                if (checkpoint.isEmpty()) {
+                    return false;
+                }
+                projection.restore(checkpoint.get().records());
+                nextOffset = checkpoint.get().offset() + 1;
+                continue;
+            }
             if (page.isEmpty()) {
                 break;
             }
             for (var entry : page) {
-                if (!continuesCommit(entry)) {
-                    closeCommit();
-                }
-                openCommit.add(entry);
+                projection.apply(entry);
                 nextOffset = entry.offset() + 1;
             }
         }
-        closeCommit();
+        projection.closeCommit();
         return true;
-    }
-
-    /**
-     * The events of one decision are stored together, and have the same time. A task report is
-     * always alone.
-     */
-    private boolean continuesCommit(JournalFeed.Entry entry) {
-        if (openCommit.isEmpty() || entry.event() instanceof AuditRecord) {
-            return false;
-        }
-        var last = openCommit.getLast();
-        return last.persistenceId().equals(entry.persistenceId())
-                && (last.event() instanceof AuditRecord
-                        || (timeOf(last).equals(timeOf(entry))
-                                && !(entry.event() instanceof ClusterTasks.TaskReported)));
-    }
-
-    private static Instant timeOf(JournalFeed.Entry entry) {
-        return entry.event() instanceof JournalEvent event ? event.at() : Instant.EPOCH;
-    }
-
-    private void closeCommit() {
-        if (openCommit.isEmpty() || openCommit.getLast().event() instanceof AuditRecord) {
-            return;
-        }
-        var first = openCommit.getFirst();
-        var audit =
-                Optional.of(first.event())
-                        .filter(AuditRecord.class::isInstance)
-                        .map(AuditRecord.class::cast);
-        var commit =
-                new Commit(
-                        first.offset(),
-                        timeOf(openCommit.getLast()),
-                        first.persistenceId().substring(first.persistenceId().indexOf('|') + 1),
-                        audit,
-                        openCommit.stream()
-                                .skip(audit.isPresent() ? 1 : 0)
-                                .map(JournalFeed.Entry::event)
-                                .toList());
-        openCommit.clear();
-        if (commit.has(VmEvent.class)) {
-            vms.add(commit);
-        } else {
-            cluster.add(commit);
-        }
     }
 }

@@ -1,6 +1,7 @@
 package dev.belay.feature.activity;
 
 import dev.belay.decision.access.Role;
+import dev.belay.decision.task.Activity;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.QueryParameters;

@@ -1,9 +1,9 @@
 package dev.belay.feature.activity;
 
-import static dev.belay.feature.activity.Activity.Subject.ACCOUNT;
-import static dev.belay.feature.activity.Activity.Subject.CLUSTER;
-import static dev.belay.feature.activity.Activity.Subject.SERVER;
-import static dev.belay.feature.activity.Activity.Subject.VM;
+import static dev.belay.decision.task.Activity.Subject.ACCOUNT;
+import static dev.belay.decision.task.Activity.Subject.CLUSTER;
+import static dev.belay.decision.task.Activity.Subject.SERVER;
+import static dev.belay.decision.task.Activity.Subject.VM;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.access.AccessEvent;
@@ -24,22 +24,25 @@ import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.task.Activity;
 import dev.belay.decision.task.ClusterTasks;
+import dev.belay.decision.task.SavedActivity;
 import dev.belay.decision.task.TaskRecord;
 import dev.belay.decision.task.TaskState;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.VmName;
 import dev.belay.spec.BackupSettings;
 import dev.belay.spec.FieldChange;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Describes tasks, and the changes to servers, accounts and cluster-wide settings. */
 final class ClusterActivities {
     private final ActivityEntries entries;
-    private final Map<Long, Activity> runningTasks = new HashMap<>();
+    private final Map<Long, Activity> runningTasks = new TreeMap<>();
     private BackupJobs jobs = BackupJobs.NONE;
 
     ClusterActivities(ActivityEntries entries) {
@@ -51,7 +54,30 @@ final class ClusterActivities {
                 .map(event -> describe(commit, event))
                 .flatMap(Optional::stream)
                 .findFirst()
-                .ifPresent(entries::put);
+                .ifPresent(activity -> entries.put(activity, isRoutine(commit)));
+    }
+
+    private static boolean isRoutine(Commit commit) {
+        return commit.find(ClusterTasks.TaskReported.class)
+                .map(ClusterTasks.TaskReported::task)
+                .filter(task -> task.user().isEmpty() && task.operation().equals("backUpVm"))
+                .isPresent();
+    }
+
+    Stream<Object> save() {
+        return Stream.concat(
+                Stream.of(jobs),
+                runningTasks.entrySet().stream()
+                        .map(task ->
+                                new SavedActivity.RunningTask(task.getKey(), task.getValue())));
+    }
+
+    void restore(Object record) {
+        switch (record) {
+            case BackupJobs saved -> jobs = saved;
+            case SavedActivity.RunningTask(var id, var activity) -> runningTasks.put(id, activity);
+            default -> {}
+        }
     }
 
     private Optional<Activity> describe(Commit commit, Object event) {

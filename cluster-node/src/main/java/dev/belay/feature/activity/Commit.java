@@ -1,6 +1,7 @@
 package dev.belay.feature.activity;
 
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.task.Activity;
 import dev.belay.decision.task.TaskState;
 import java.time.Instant;
 import java.util.List;

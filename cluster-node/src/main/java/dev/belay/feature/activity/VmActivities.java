@@ -2,6 +2,10 @@ package dev.belay.feature.activity;
 
 import dev.belay.decision.Failover;
 import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.task.Activity;
+import dev.belay.decision.task.SavedActivity;
+import dev.belay.decision.task.SavedActivity.Goal;
+import dev.belay.decision.task.SavedActivity.UnfinishedActivity;
 import dev.belay.decision.task.TaskState;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -15,28 +19,20 @@ import dev.belay.model.ServerName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.FieldChange;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** Describes what happens to VMs, and follows each start, stop and migration to its result. */
 final class VmActivities {
-    private enum Goal {
-        RUN,
-        STOP,
-        POWER_OFF,
-        MIGRATE
-    }
-
-    private record Unfinished(Activity activity, Goal goal, Optional<ServerName> target) {}
-
     private final ActivityEntries entries;
-    private final Map<String, VmState> states = new HashMap<>();
-    private final Map<String, Unfinished> unfinished = new HashMap<>();
-    private final Set<VmSpec> renamedSpecs = new HashSet<>();
+    private final Map<String, VmState> states = new TreeMap<>();
+    private final Map<String, UnfinishedActivity> unfinished = new TreeMap<>();
+    private final Set<VmSpec> renamedSpecs = new LinkedHashSet<>();
 
     VmActivities(ActivityEntries entries) {
         this.entries = entries;
@@ -63,6 +59,25 @@ final class VmActivities {
         var open = unfinished.get(name);
         if (open != null) {
             follow(open, commit, after);
+        }
+    }
+
+    Stream<SavedActivity> save() {
+        return Stream.<Stream<? extends SavedActivity>>of(
+                        states.entrySet().stream()
+                                .map(vm ->
+                                        new SavedActivity.DescribedVm(vm.getKey(), vm.getValue())),
+                        unfinished.values().stream(),
+                        renamedSpecs.stream().map(SavedActivity.RenamedSpec::new))
+                .flatMap(records -> records);
+    }
+
+    void restore(Object record) {
+        switch (record) {
+            case SavedActivity.DescribedVm(var name, var state) -> states.put(name, state);
+            case UnfinishedActivity open -> unfinished.put(open.activity().name(), open);
+            case SavedActivity.RenamedSpec(var spec) -> renamedSpecs.add(spec);
+            default -> {}
         }
     }
 
@@ -255,7 +270,8 @@ final class VmActivities {
     }
 
     private void begin(Activity activity, Goal goal, Optional<ServerName> target) {
-        var replaced = unfinished.put(activity.name(), new Unfinished(activity, goal, target));
+        var replaced =
+                unfinished.put(activity.name(), new UnfinishedActivity(activity, goal, target));
         if (replaced != null) {
             entries.put(
                     replaced.activity()
@@ -263,7 +279,7 @@ final class VmActivities {
         }
     }
 
-    private void follow(Unfinished open, Commit commit, VmState state) {
+    private void follow(UnfinishedActivity open, Commit commit, VmState state) {
         var activity =
                 switch (open.goal()) {
                     case RUN -> followStart(open.activity(), commit, state);
@@ -306,7 +322,7 @@ final class VmActivities {
                                 state instanceof VmState.Waiting ? "Waiting for a server." : ""));
     }
 
-    private static Activity followMigration(Unfinished open, VmState state) {
+    private static Activity followMigration(UnfinishedActivity open, VmState state) {
         if (state instanceof Present present
                 && (present.vm().migrationTarget().isPresent()
                         || present.vm().failover().isPresent())) {

@@ -14,8 +14,6 @@ import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
-import dev.belay.tls.ServerCertificate;
-import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
@@ -59,18 +57,10 @@ public final class AlertFeature {
                         mailers,
                         settings.stringValue("alerts.heartbeat-url"),
                         settings.dataDir());
-        // Read the certificate only once. Even if the file changes, the node serves the same
-        // certificate until it restarts.
-        var certificateFile = settings.stringValue("http.certificate");
-        var certificateValidity =
-                certificateFile.isEmpty()
-                        ? endpoint.remoteAccess()
-                                .map(remoteAccess -> remoteAccess.certificate().validity())
-                        : ServerCertificate.validity(Path.of(certificateFile));
+        var selfSignedValidity =
+                endpoint.remoteAccess().map(remoteAccess -> remoteAccess.certificate().validity());
         var expiryRemedy =
-                certificateFile.isEmpty()
-                        ? "Restart that node to generate a new certificate. The fingerprint will change."
-                        : "Renew %s, then restart that node.".formatted(certificateFile);
+                "Restart that node to generate a new certificate. The fingerprint will change.";
         var speedMonitor = SpeedMonitor.of(settings, node.reader());
         Supplier<NodeReport> localReport =
                 () ->
@@ -83,11 +73,12 @@ public final class AlertFeature {
                                 Stream.of(
                                                 alerts.deliveryConcerns(),
                                                 speedMonitor.concerns(),
+                                                node.statusSources().ownConcerns(),
                                                 node.inspector()
                                                         .map(inspector ->
                                                                 inspector.concerns(self.name()))
                                                         .orElse(List.of()),
-                                                certificateValidity
+                                                selfSignedValidity
                                                         .flatMap(period ->
                                                                 period.certificateExpiryConcern(
                                                                         self.name(),

@@ -1,9 +1,10 @@
 package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.JournalFeed.Entry;
+import dev.belay.feature.status.EventHistory.Item;
 import dev.belay.http.Json;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -28,7 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 final class EventFollower {
     private static final Logger LOG = LoggerFactory.getLogger(EventFollower.class);
-    private static final int BATCH_SIZE = 100;
+    private static final int BATCH_SIZE = 500;
 
     /** An SSE comment, which clients do not treat as an event. */
     private static final ByteString HEARTBEAT = ByteString.fromString(":\n\n");
@@ -36,12 +37,14 @@ final class EventFollower {
     /** The log is read again after this interval, even if no new entry was signaled. */
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(5);
 
-    private final JournalFeed feed;
+    private final EventHistory history;
+    private final Optional<Instant> since;
     private final AtomicReference<CompletableFuture<Boolean>> currentAppendSignal =
             new AtomicReference<>(new CompletableFuture<>());
 
-    private EventFollower(JournalFeed feed) {
-        this.feed = feed;
+    private EventFollower(EventHistory history, Optional<Instant> since) {
+        this.history = history;
+        this.since = since;
     }
 
     /**
@@ -49,15 +52,19 @@ final class EventFollower {
      * SSE support cannot send the comment lines that serve as heartbeats.
      */
     static Source<ByteString, NotUsed> source(
-            JournalFeed feed, long offset, Predicate<Entry> filter, Duration heartbeatInterval) {
-        return Source.lazySource(() -> follow(feed, offset, filter))
+            JournalFeed feed,
+            long offset,
+            Optional<Instant> since,
+            Predicate<Item> filter,
+            Duration heartbeatInterval) {
+        return Source.lazySource(() -> follow(feed, offset, since, filter))
                 .mapMaterializedValue(_ -> NotUsed.getInstance())
                 .keepAlive(heartbeatInterval, () -> HEARTBEAT);
     }
 
     private static Source<ByteString, NotUsed> follow(
-            JournalFeed feed, long offset, Predicate<Entry> filter) {
-        var follower = new EventFollower(feed);
+            JournalFeed feed, long offset, Optional<Instant> since, Predicate<Item> filter) {
+        var follower = new EventFollower(new EventHistory(feed), since);
         var unsubscribe =
                 feed.addAppendListener(() -> follower.currentAppendSignal.get().complete(true));
         return Source.unfoldAsync(offset, follower::nextBatch)
@@ -75,34 +82,32 @@ final class EventFollower {
      * returns an empty batch. Retrying here would build an ever-growing chain of futures on an idle
      * stream.
      */
-    private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long offset) {
+    private CompletionStage<Optional<Pair<Long, List<Item>>>> nextBatch(long offset) {
         // Install the signal before reading, so that an append after the read is not missed.
         var appendSignal = new CompletableFuture<Boolean>();
         currentAppendSignal.set(appendSignal);
-        return feed.read(offset, BATCH_SIZE)
-                .thenCompose(entries ->
-                        entries.isEmpty()
+        return history.read(offset, BATCH_SIZE, since)
+                .thenCompose(batch ->
+                        batch.next() == offset
                                 ? appendSignal
                                         .completeOnTimeout(
                                                 false,
                                                 MAX_POLL_INTERVAL.toMillis(),
                                                 TimeUnit.MILLISECONDS)
-                                        .thenApply(_ -> entries)
-                                : CompletableFuture.completedFuture(entries))
-                .handle((entries, failure) -> {
+                                        .thenApply(_ -> batch)
+                                : CompletableFuture.completedFuture(batch))
+                .handle((batch, failure) -> {
                     if (failure != null) {
                         // End the stream. The client reconnects with its last event ID.
                         LOG.warn("cluster log read failed at offset {}", offset, failure);
                         return Optional.empty();
                     }
-                    var nextOffset = entries.isEmpty() ? offset : entries.getLast().offset() + 1;
-                    return Optional.of(Pair.create(nextOffset, entries));
+                    return Optional.of(Pair.create(batch.next(), batch.items()));
                 });
     }
 
-    private static ByteString toServerSentEvent(Entry entry) {
+    private static ByteString toServerSentEvent(Item entry) {
         return ByteString.fromString(
-                "data:%s\nid:%d\n\n"
-                        .formatted(Json.serialize(EventView.of(entry)), entry.offset()));
+                "data:%s\nid:%d\n\n".formatted(Json.serialize(entry.view().get()), entry.offset()));
     }
 }

@@ -1,10 +1,9 @@
 package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.Role;
+import dev.belay.feature.status.EventHistory.Item;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
@@ -14,10 +13,12 @@ import dev.belay.http.Reauthentication;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
-import dev.belay.model.JournalEvent;
+import dev.belay.os.TimeMark;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Predicate;
 import org.apache.pekko.NotUsed;
@@ -41,6 +42,7 @@ import org.apache.pekko.util.ByteString;
 final class EventResource extends AllDirectives implements Resource {
     private static final int MAX_PAGE_SIZE = 1000;
     private static final int DEFAULT_PAGE_SIZE = 100;
+    private static final Duration MAX_SEARCH_TIME = Duration.ofSeconds(1);
     private static final ContentType CONTENT_TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
 
     private static final Marshaller<Source<ByteString, NotUsed>, RequestEntity>
@@ -82,11 +84,24 @@ final class EventResource extends AllDirectives implements Resource {
                                 query.flag("latest", false)
                                         ? Math.max(1, feed.newestOffset() - pageSize + 1)
                                         : 1);
-        var entries = HandlerGroup.await(feed.read(from, pageSize), limits.requestTimeout());
-        var nextOffset = entries.isEmpty() ? from : entries.getLast().offset() + 1;
-        return Responses.json(
-                200,
-                new Page(entries.stream().filter(filter).map(EventView::of).toList(), nextOffset));
+        // Skip pages without a match here, where that costs no request each.
+        var history = new EventHistory(feed);
+        var deadline = TimeMark.after(MAX_SEARCH_TIME);
+        for (long offset = from; ; ) {
+            int count = offset == from ? pageSize : MAX_PAGE_SIZE;
+            var batch =
+                    HandlerGroup.await(
+                            history.read(offset, count, since(query)), limits.requestTimeout());
+            var matches = batch.items().stream().filter(filter).limit(pageSize).toList();
+            if (!matches.isEmpty() || batch.next() == offset || deadline.hasPassed()) {
+                long next =
+                        matches.size() == pageSize ? matches.getLast().offset() + 1 : batch.next();
+                return Responses.json(
+                        200,
+                        new Page(matches.stream().map(item -> item.view().get()).toList(), next));
+            }
+            offset = batch.next();
+        }
     }
 
     private Route streamEvents(HttpRequest request) {
@@ -102,6 +117,7 @@ final class EventResource extends AllDirectives implements Resource {
                 EventFollower.source(
                                 feed,
                                 from,
+                                since(query),
                                 entryFilter(query, Caller.of(request)),
                                 limits.heartbeatInterval())
                         .via(Reauthentication.whileAuthenticated(request)),
@@ -113,41 +129,34 @@ final class EventResource extends AllDirectives implements Resource {
      * (the user who sent an audited request). A caller who is restricted to certain VMs receives
      * only the events of those VMs.
      */
-    private static Predicate<Entry> entryFilter(QueryParameters query, Caller caller) {
-        var nameFilter =
-                query.text("name")
-                        .<Predicate<Entry>>map(
-                                name -> entry -> EventView.entityName(entry).equals(name))
-                        .orElse(_ -> true)
-                        .and(timeFilter(query));
-        var queryFilter =
-                query.text("by")
-                        .map(principal ->
-                                nameFilter.and(entry ->
-                                        entry.event() instanceof AuditRecord audit
-                                                && audit.principal().equals(principal)))
-                        .orElse(nameFilter)
-                        .and(entry ->
-                                caller.permissions().role() == Role.ADMIN
-                                        || Singletons.CONFIDENTIAL.stream()
-                                                .noneMatch(singleton ->
-                                                        singleton
-                                                                .persistenceId()
-                                                                .equals(entry.persistenceId())));
-        return caller.permissions().isForAllVms()
-                ? queryFilter
-                : queryFilter.and(entry ->
-                        EventView.isVmEvent(entry)
-                                && caller.permissions().appliesTo(EventView.entityName(entry)));
+    private static Predicate<Item> entryFilter(QueryParameters query, Caller caller) {
+        var name = query.text("name");
+        var requester = query.text("by");
+        var since = since(query);
+        return item ->
+                item.isGap()
+                        || (name.stream().allMatch(item.name()::equals)
+                                && (requester.isEmpty() || requester.equals(item.requester()))
+                                && (since.isEmpty()
+                                        || item.at()
+                                                .filter(at -> !at.isBefore(since.get()))
+                                                .isPresent())
+                                && isVisible(item, caller));
     }
 
-    private static Predicate<Entry> timeFilter(QueryParameters query) {
+    private static boolean isVisible(Item item, Caller caller) {
+        var permissions = caller.permissions();
+        boolean isConfidential =
+                Singletons.CONFIDENTIAL.stream()
+                        .anyMatch(singleton -> singleton.persistenceId().equals(item.entity()));
+        return (permissions.role() == Role.ADMIN || !isConfidential)
+                && (permissions.isForAllVms()
+                        || (item.entity().startsWith("vm|") && permissions.appliesTo(item.name())));
+    }
+
+    private static Optional<Instant> since(QueryParameters query) {
         try {
-            var since = query.text("since").map(Instant::parse);
-            return entry ->
-                    since.isEmpty()
-                            || (entry.event() instanceof JournalEvent event
-                                    && !event.at().isBefore(since.get()));
+            return query.text("since").map(Instant::parse);
         } catch (DateTimeParseException _) {
             throw ProblemException.invalidParameter(
                     "Parameter 'since' must be a time in ISO 8601.",

@@ -33,22 +33,18 @@ public record EventView(
                 entry.offset(),
                 persistenceId,
                 separatorIndex < 0 ? "" : persistenceId.substring(0, separatorIndex),
-                entityName(entry),
+                persistenceId.substring(separatorIndex + 1),
                 entry.sequenceNr(),
                 timestampOf(entry.event()),
                 toJson(entry.event()));
     }
 
-    static boolean isVmEvent(Entry entry) {
-        return entry.persistenceId().startsWith("vm|");
+    /** Returns an event's line in the archive. Like the API, it shows no secret. */
+    public static String toLine(Entry entry) {
+        return Json.serialize(of(entry));
     }
 
-    static String entityName(Entry entry) {
-        var persistenceId = entry.persistenceId();
-        return persistenceId.substring(persistenceId.indexOf('|') + 1);
-    }
-
-    private static Optional<Instant> timestampOf(Object event) {
+    static Optional<Instant> timestampOf(Object event) {
         return event instanceof JournalEvent journalEvent
                 ? Optional.of(journalEvent.at())
                 : Optional.empty();

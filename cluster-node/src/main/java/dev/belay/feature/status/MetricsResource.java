@@ -10,6 +10,7 @@ import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.LogSize;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.vm.state.CopyHealth;
@@ -67,6 +68,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
      *
      * @param lockstepStatistics covers the VMs whose primary is on this server
      * @param leaseRenewals empty on a witness
+     * @param logSize empty on a node that does not vote
      * @param latestLoad the latest resource usage of each VM; the empty key stands for the server
      *     itself
      */
@@ -74,6 +76,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
             Supplier<List<LockstepStatistics>> lockstepStatistics,
             Supplier<Optional<DurationHistogram.Snapshot>> leaseRenewals,
             Supplier<DurationHistogram.Snapshot> journalAppends,
+            Supplier<Optional<LogSize>> logSize,
             Supplier<Map<Optional<VmName>, LoadSample>> latestLoad) {}
 
     @Override
@@ -106,6 +109,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         "belay_journal_append_seconds",
                         "Time taken to commit this node's writes to the cluster log.",
                         localMetrics.journalAppends().get()));
+        localMetrics.logSize().get().map(MetricsResource::logMetrics).ifPresent(metrics::addAll);
         var cluster = ClusterObserver.observe(api.reader(), caller);
         if (cluster.isCurrent()) {
             var conditions = cluster.vmConditions();
@@ -114,6 +118,26 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
             metrics.add(openProblemsGauge(HealthSummary.of(cluster, conditions)));
         }
         return Responses.text(format(metrics));
+    }
+
+    private static List<MetricSnapshot> logMetrics(LogSize size) {
+        return List.of(
+                gauge(
+                        "belay_journal_events",
+                        "Events in the cluster log that are not trimmed.",
+                        Stream.of(dataPoint((double) size.events()))),
+                gauge(
+                        "belay_journal_bytes",
+                        "Size of this node's copy of the cluster log, without the archive.",
+                        Stream.of(dataPoint((double) size.bytes()))),
+                gauge(
+                        "belay_journal_archive_bytes",
+                        "Size of this node's archive of trimmed events.",
+                        Stream.of(dataPoint((double) size.archiveBytes()))),
+                gauge(
+                        "belay_journal_disk_free_bytes",
+                        "Free space on the disk of the cluster log.",
+                        Stream.of(dataPoint((double) size.freeBytes()))));
     }
 
     private static String format(List<MetricSnapshot> metrics) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.status;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.liveness.NodeReport;
@@ -7,6 +8,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.FailureForecaster;
 import dev.belay.decision.status.Forecast;
 import dev.belay.decision.status.HealthSummary;
+import dev.belay.decision.status.LogSize;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.VmCondition;
@@ -14,6 +16,7 @@ import dev.belay.feature.status.OverviewView.NodeSummary;
 import dev.belay.feature.status.OverviewView.VmSummary;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.http.Json;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -27,6 +30,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -42,6 +46,7 @@ final class OverviewResource implements Resource {
     private static final int MAX_SERVERS_FOR_FORECASTS = 8;
 
     private final ClusterReader reader;
+    private final Supplier<Optional<LogSize>> logSize;
 
     /**
      * The last overview, cached so that it is not recomputed for every browser that shows the web
@@ -59,7 +64,8 @@ final class OverviewResource implements Resource {
             List<String> consoleUrls,
             OverviewView overview) {}
 
-    OverviewResource(ApiContext api) {
+    OverviewResource(ApiContext api, Supplier<Optional<LogSize>> logSize) {
+        this.logSize = logSize;
         this.reader = api.reader();
     }
 
@@ -98,7 +104,9 @@ final class OverviewResource implements Resource {
     private HttpResponse listConcerns(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var cluster = ClusterObserver.observe(reader, Caller.of(request));
-        return respond(cluster, HealthSummary.of(cluster));
+        var status = Json.MAPPER.<ObjectNode>valueToTree(HealthSummary.of(cluster));
+        logSize.get().ifPresent(size -> status.putPOJO("log", size));
+        return respond(cluster, status);
     }
 
     private HttpResponse showForecast(String nodeName, HttpRequest request) {

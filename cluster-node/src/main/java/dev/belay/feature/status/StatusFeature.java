@@ -2,6 +2,7 @@ package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.lease.LeaseRenewer;
+import dev.belay.decision.status.LogSize;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
@@ -12,6 +13,7 @@ import dev.belay.replica.ServerInspector;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -27,7 +29,10 @@ public final class StatusFeature {
      * @param leaseRenewer empty on a witness
      */
     public static Feature of(
-            NodeContext node, JournalFeed feed, Optional<LeaseRenewer> leaseRenewer) {
+            NodeContext node,
+            JournalFeed feed,
+            Optional<LeaseRenewer> leaseRenewer,
+            Supplier<Optional<LogSize>> logSize) {
         var localMetrics =
                 new MetricsResource.LocalMetrics(
                         () ->
@@ -36,6 +41,7 @@ public final class StatusFeature {
                                         .orElse(List.of()),
                         () -> leaseRenewer.map(LeaseRenewer::renewalLatency),
                         node.journal()::appendLatency,
+                        logSize,
                         () ->
                                 node.inspector()
                                         .map(inspector -> inspector.loadHistory().latestSamples())
@@ -58,7 +64,7 @@ public final class StatusFeature {
     public static List<Resource> resources(
             ApiContext api, JournalFeed feed, MetricsResource.LocalMetrics localMetrics) {
         return List.of(
-                new OverviewResource(api),
+                new OverviewResource(api, localMetrics.logSize()),
                 new ChangesResource(api),
                 new EventResource(feed, api.limits()),
                 new HealthResource(api),

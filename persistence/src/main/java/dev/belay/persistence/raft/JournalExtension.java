@@ -1,6 +1,7 @@
 package dev.belay.persistence.raft;
 
 import dev.belay.cluster.JournalFeed;
+import dev.belay.persistence.raft.history.LogHistory;
 import org.apache.pekko.actor.AbstractExtensionId;
 import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.Extension;
@@ -17,6 +18,7 @@ public final class JournalExtension implements Extension {
     private static final Id ID = new Id();
 
     private final RaftJournal journal;
+    private final LogHistory history;
     private final JournalFeed feed;
 
     private JournalExtension(ExtendedActorSystem system) {
@@ -28,7 +30,8 @@ public final class JournalExtension implements Extension {
                                 new IllegalStateException(
                                         "The actor system was started without a JournalSetup"))
                         .journal();
-        feed = new RaftFeed(journal, SerializationExtension.get(system));
+        history = new LogHistory(journal.access(), system);
+        feed = new RaftFeed(journal, SerializationExtension.get(system), history);
     }
 
     public static JournalExtension get(ActorSystem<?> system) {
@@ -47,6 +50,10 @@ public final class JournalExtension implements Extension {
     /** Returns the events of all entities in global order. */
     public JournalFeed feed() {
         return feed;
+    }
+
+    public LogHistory history() {
+        return history;
     }
 
     public static final class Id extends AbstractExtensionId<JournalExtension>

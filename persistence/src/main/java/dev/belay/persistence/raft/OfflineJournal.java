@@ -5,16 +5,23 @@ import com.typesafe.config.ConfigFactory;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.JournalEvent;
+import dev.belay.model.JournalGuard;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.history.JournalAccess;
+import dev.belay.persistence.raft.history.JournalCopy;
+import dev.belay.persistence.raft.history.LogHistory;
+import dev.belay.persistence.raft.store.ArchiveDirectory;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
-import java.util.function.BiConsumer;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.BootstrapSetup;
@@ -24,9 +31,6 @@ import org.apache.pekko.serialization.SerializationExtension;
 
 /** Reads and appends the events in a {@link RaftLogCopy}, without a running node. */
 public final class OfflineJournal implements AutoCloseable {
-    private static final int PAGE_EVENTS = 500;
-    private static final int PAGE_BYTES = 1 << 20;
-
     private final RaftLogCopy log;
     private final String writerId = UUID.randomUUID().toString();
 
@@ -52,45 +56,64 @@ public final class OfflineJournal implements AutoCloseable {
                                 BootstrapSetup.create(config), KryoSerializer.setup()));
     }
 
-    /** Passes all events, with their persistence IDs, in the order in which they were stored. */
-    public void forEachEvent(BiConsumer<String, Object> consumer) {
-        long offset = 1;
-        while (log.query(new Query.History(offset, PAGE_EVENTS, PAGE_BYTES))
-                        instanceof JournalReply.History(var page)
-                && !page.isEmpty()) {
-            for (var entry : page) {
-                var stored =
-                        SerializationExtension.get(system)
-                                .deserialize(entry.event().bytes(), PersistentRepr.class)
-                                .get();
-                consumer.accept(entry.persistenceId(), stored.payload());
+    /** Returns the past of this copy. No other voter is asked. */
+    public LogHistory history() {
+        return new LogHistory(new Access(log), system);
+    }
+
+    private record Access(RaftLogCopy log) implements JournalAccess {
+        @Override
+        public JournalReply query(Query query) {
+            return log.query(query);
+        }
+
+        @Override
+        public void submit(Command command) {
+            try {
+                log.apply(command);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
             }
-            offset = page.getLast().offset() + 1;
+        }
+
+        @Override
+        public List<JournalCopy> otherCopies() {
+            return List.of();
+        }
+
+        @Override
+        public Optional<ArchiveDirectory> archive() {
+            return Optional.of(log.archive());
         }
     }
 
-    public void append(String persistenceId, JournalEvent event) throws IOException {
+    /** Stores the events in one write. */
+    public void append(String persistenceId, List<? extends JournalEvent> events)
+            throws IOException {
         if (!(log.query(new Query.HighestSequenceNr(persistenceId))
                 instanceof JournalReply.HighestSequenceNr(var highest))) {
             throw new IOException("Cannot read the events of " + persistenceId);
         }
-        var stored =
-                PersistentRepr.apply(
-                        event,
-                        highest + 1,
-                        persistenceId,
-                        "",
-                        false,
-                        ActorRef.noSender(),
-                        writerId);
-        var bytes = SerializationExtension.get(system).serialize(stored).get();
-        log.apply(
-                new Command.Append(
-                        persistenceId,
-                        writerId,
-                        true,
-                        List.of(new StoredEvent(highest + 1, bytes)),
-                        event instanceof GuardedEvent guarded ? guarded.guards() : List.of()));
+        var serialization = SerializationExtension.get(system);
+        var stored = new ArrayList<StoredEvent>();
+        var guards = new ArrayList<JournalGuard>();
+        for (var event : events) {
+            long sequenceNr = highest + stored.size() + 1;
+            var repr =
+                    PersistentRepr.apply(
+                            event,
+                            sequenceNr,
+                            persistenceId,
+                            "",
+                            false,
+                            ActorRef.noSender(),
+                            writerId);
+            stored.add(new StoredEvent(sequenceNr, serialization.serialize(repr).get()));
+            if (event instanceof GuardedEvent guarded) {
+                guards.addAll(guarded.guards());
+            }
+        }
+        log.apply(new Command.Append(persistenceId, writerId, true, stored, guards));
     }
 
     public void upgradeToNewestVersion() throws IOException {

@@ -3,9 +3,12 @@ package dev.belay.persistence.raft;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.history.LogHistory;
+import dev.belay.persistence.raft.history.StoredEvents;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import org.apache.pekko.persistence.PersistentRepr;
 import org.apache.pekko.serialization.Serialization;
 
 /**
@@ -18,7 +21,10 @@ final class RaftFeed implements JournalFeed {
     private final RaftJournal journal;
     private final Serialization serialization;
 
-    RaftFeed(RaftJournal journal, Serialization serialization) {
+    private final LogHistory history;
+
+    RaftFeed(RaftJournal journal, Serialization serialization, LogHistory history) {
+        this.history = history;
         this.journal = journal;
         this.serialization = serialization;
     }
@@ -30,13 +36,21 @@ final class RaftFeed implements JournalFeed {
     }
 
     private Entry deserialize(HistoryEntry entry) {
-        var persistentRepr =
-                serialization.deserialize(entry.event().bytes(), PersistentRepr.class).get();
         return new Entry(
                 entry.offset(),
                 entry.persistenceId(),
                 entry.event().sequenceNr(),
-                persistentRepr.payload());
+                StoredEvents.decode(serialization, entry.event()));
+    }
+
+    @Override
+    public Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
+        return history.checkpoints().load(projection, minOffset);
+    }
+
+    @Override
+    public ArchivePage readArchive(long from, Optional<Instant> since, long trimmedTo) {
+        return history.archive().read(from, since, trimmedTo);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.belay.persistence.raft;
 
 import dev.belay.cluster.ClusterFormation;
+import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.PeerHints;
 import dev.belay.cluster.lease.DurationHistogram;
 import dev.belay.cluster.lease.LeaseAuthority;
@@ -15,6 +16,8 @@ import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.QueryCodec;
 import dev.belay.persistence.raft.codec.SnapshotRange;
 import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.history.JournalAccess;
+import dev.belay.persistence.raft.store.ArchiveDirectory;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.store.VoterIds;
@@ -788,14 +791,23 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     /** Returns events in global order, from the local copy if there is one. */
     CompletionStage<List<HistoryEntry>> history(Query.History query) {
-        CompletableFuture<JournalReply> reply =
-                activeLocalVoter()
-                        .map(voter ->
-                                CompletableFuture.supplyAsync(
-                                        () -> voter.stateMachine().queryLocally(query),
-                                        client::execute))
-                        .orElseGet(() -> read(query));
-        return reply.thenApply(result -> expectReply(JournalReply.History.class, result).entries());
+        return readOwnCopy(query)
+                .thenApply(result -> expectReply(JournalReply.History.class, result).entries());
+    }
+
+    /** A node without a copy asks the quorum. */
+    CompletableFuture<JournalReply> readOwnCopy(Query query) {
+        return activeLocalVoter()
+                .map(voter ->
+                        CompletableFuture.supplyAsync(
+                                () -> voter.stateMachine().queryLocally(query), client::execute))
+                .orElseGet(() -> read(query));
+    }
+
+    /** Returns blocking access to this node's copy of the journal, and to those of the others. */
+    JournalAccess access() {
+        return new LiveJournalAccess(
+                this, client, localVoter.map(_ -> ArchiveDirectory.in(settings.directory())));
     }
 
     long newestOffset() {
@@ -818,7 +830,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 .thenApply(ReplyCodec::decode);
     }
 
-    private CompletableFuture<Void> submitExpectingDone(Command command) {
+    CompletableFuture<Void> submitExpectingDone(Command command) {
         return submit(command)
                 .thenApply(reply -> {
                     expectReply(JournalReply.Done.class, reply);
@@ -837,7 +849,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         throw toException(reply);
     }
 
-    static JournalException toException(JournalReply reply) {
+    static RuntimeException toException(JournalReply reply) {
+        if (reply instanceof JournalReply.Trimmed(var offset)) {
+            return new JournalFeed.TrimmedException(offset);
+        }
         return new JournalException.Refused("The cluster log rejected the request: " + reply);
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.cluster.EntityRules;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.persistence.raft.codec.Command;
@@ -33,7 +34,6 @@ import scala.jdk.javaapi.FutureConverters;
  * next decision (safety rule 4).
  */
 public final class RaftJournalPlugin extends AsyncWriteJournal {
-    private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");
 
     private static final int MAX_PAGE_EVENTS = 500;
     private static final int MAX_PAGE_BYTES = 1 << 20;
@@ -106,7 +106,7 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
      * state, such as that of Pekko's sharding.
      */
     static boolean belongsInHistory(String persistenceId) {
-        return ENTITY_PREFIXES.stream().anyMatch(persistenceId::startsWith);
+        return EntityRules.ID_PREFIXES.stream().anyMatch(persistenceId::startsWith);
     }
 
     private static Optional<Exception> toWriteResult(Command.Append append, JournalReply reply) {

@@ -320,6 +320,7 @@ class StoredTypesTest {
         samples.putAll(replicationEventSamples());
         samples.putAll(copyHealthSamples());
         samples.putAll(vmStateSamples());
+        samples.putAll(CheckpointSamples.of(FULLY_POPULATED_VM));
         return samples;
     }
 

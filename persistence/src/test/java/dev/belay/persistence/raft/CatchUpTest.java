@@ -81,7 +81,7 @@ class CatchUpTest {
             voters.awaitLeader();
             appendEvents(voters.journal("a"), 1, 5);
             voters.stopVoter("c");
-            // Ratis purges only whole 8 MiB log segments, so large events are needed to trigger a
+            // Ratis purges only whole log segments, so large events are needed to trigger a
             // purge.
             var largePayload = new byte[250_000];
             for (long i = 6; i <= 50; i++) {

@@ -37,6 +37,19 @@ public sealed interface Command {
 
     record DeleteSnapshots(String persistenceId, SnapshotRange range) implements Command {}
 
+    /**
+     * Deletes the history up to the offset, with the entity snapshots that depend on it. Nothing is
+     * deleted unless a snapshot of its entity covers each event (safety rule 52). Needs cluster
+     * version 5.
+     */
+    record Trim(long offset) implements Command {}
+
+    /**
+     * Makes every voter erase from its disk what was trimmed. The padding ends the current segment
+     * of the Raft log, which could otherwise not be deleted. Needs cluster version 5.
+     */
+    record Scrub(int paddingBytes) implements Command {}
+
     /** Records that a node process has started. The run ID identifies that process. */
     record RecordBoot(String node, UUID runId) implements Command {}
 

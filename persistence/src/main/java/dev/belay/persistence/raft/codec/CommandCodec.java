@@ -34,6 +34,8 @@ public final class CommandCodec {
     private static final int REGISTER_VOTER = 8;
     private static final int READMIT_VOTER = 9;
     private static final int UPGRADE_VERSION = 10;
+    private static final int TRIM = 11;
+    private static final int SCRUB = 12;
 
     private static final int GUARD_GRANTS = 1;
     private static final int GUARD_ADMITS = 2;
@@ -72,6 +74,8 @@ public final class CommandCodec {
                     out.u8(RECORD_JOIN).text(node).uuid(runId);
             case Command.RegisterVoter(var voter) -> out.u8(REGISTER_VOTER).text(voter);
             case Command.ReadmitVoter(var voter) -> out.u8(READMIT_VOTER).text(voter);
+            case Command.Trim(var offset) -> out.u8(TRIM).i64(offset);
+            case Command.Scrub(var paddingBytes) -> out.u8(SCRUB).bytes(new byte[paddingBytes]);
             case Command.UpgradeVersion(var version) -> out.u8(UPGRADE_VERSION).i32(version);
         }
         return out.toBytes();
@@ -139,6 +143,8 @@ public final class CommandCodec {
             case RECORD_JOIN -> new Command.RecordJoin(in.text(), in.uuid());
             case REGISTER_VOTER -> new Command.RegisterVoter(in.text());
             case READMIT_VOTER -> new Command.ReadmitVoter(in.text());
+            case TRIM -> new Command.Trim(in.i64());
+            case SCRUB -> new Command.Scrub(in.bytes().length);
             case UPGRADE_VERSION -> new Command.UpgradeVersion(in.i32());
             default -> throw new MalformedException("Unknown command " + code);
         };

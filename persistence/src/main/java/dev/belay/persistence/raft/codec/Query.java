@@ -21,6 +21,19 @@ public sealed interface Query {
 
     record Status() implements Query {}
 
+    /** Asks which part of the history is left. Needs cluster version 5, as do the next two. */
+    record Extent() implements Query {}
+
+    /** Lists the entities whose IDs have the prefix, sorted. */
+    record Entities(String prefix) implements Query {}
+
+    /**
+     * Reads a voter's first archive file that ends at or after an offset.
+     *
+     * @param sinceSecond skips the files whose events are all older than this epoch second
+     */
+    record Archive(long from, long sinceSecond) implements Query {}
+
     /** Asks whether a voter has participated in the journal before. */
     record VoterRegistration(String voter) implements Query {}
 }

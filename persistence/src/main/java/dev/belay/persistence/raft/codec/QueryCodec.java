@@ -16,6 +16,9 @@ public final class QueryCodec {
     private static final int HISTORY = 5;
     private static final int STATUS = 6;
     private static final int VOTER_REGISTRATION = 7;
+    private static final int EXTENT = 8;
+    private static final int ENTITIES = 9;
+    private static final int ARCHIVE = 10;
 
     private QueryCodec() {}
 
@@ -38,6 +41,10 @@ public final class QueryCodec {
             case Query.History(var from, var maxEvents, var maxBytes) ->
                     out.u8(HISTORY).i64(from).i32(maxEvents).i32(maxBytes);
             case Query.Status() -> out.u8(STATUS);
+            case Query.Extent() -> out.u8(EXTENT);
+            case Query.Entities(var prefix) -> out.u8(ENTITIES).text(prefix);
+            case Query.Archive(var from, var sinceSecond) ->
+                    out.u8(ARCHIVE).i64(from).i64(sinceSecond);
             case Query.VoterRegistration(var voter) -> out.u8(VOTER_REGISTRATION).text(voter);
         }
         return out.toBytes();
@@ -61,6 +68,9 @@ public final class QueryCodec {
                     case RENEW_LEASE -> new Query.RenewLease(in.text(), in.i64());
                     case HISTORY -> new Query.History(in.i64(), in.i32(), in.i32());
                     case STATUS -> new Query.Status();
+                    case EXTENT -> new Query.Extent();
+                    case ENTITIES -> new Query.Entities(in.text());
+                    case ARCHIVE -> new Query.Archive(in.i64(), in.i64());
                     case VOTER_REGISTRATION -> new Query.VoterRegistration(in.text());
                     default -> throw new MalformedException("Unknown query " + code);
                 };

@@ -9,4 +9,8 @@ public record SnapshotRange(
                 && timestamp >= minTimestamp
                 && timestamp <= maxTimestamp;
     }
+
+    public static SnapshotRange upTo(long sequenceNr) {
+        return new SnapshotRange(0, sequenceNr, Long.MIN_VALUE, Long.MAX_VALUE);
+    }
 }

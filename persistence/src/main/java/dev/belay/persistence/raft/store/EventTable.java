@@ -3,12 +3,14 @@ package dev.belay.persistence.raft.store;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.SnapshotRange;
 import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.codec.WireReader;
 import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 final class EventTable {
     private static final String NEWEST_OFFSET_KEY = "newest-offset";
 
+    private static final String TRIMMED_TO_KEY = "trimmed-to";
+
     private static final int MAX_ID_LENGTH = 1000;
 
     private final JournalStore store;
@@ -30,17 +34,25 @@ final class EventTable {
         this.store = store;
     }
 
-    private record EntityRow(long highestSequenceNr, long deletedTo) {
+    /**
+     * An entity's counters.
+     *
+     * @param isTrimmed whether {@link #trim} has deleted events, so that only a snapshot has its
+     *     state
+     */
+    private record EntityRow(long highestSequenceNr, long deletedTo, boolean isTrimmed) {
         static EntityRow of(byte @Nullable [] bytes) {
             if (bytes == null) {
-                return new EntityRow(0, 0);
+                return new EntityRow(0, 0, false);
             }
             var in = new WireReader(bytes);
-            return new EntityRow(in.i64(), in.i64());
+            return new EntityRow(in.i64(), in.i64(), in.hasMore());
         }
 
+        /** An untrimmed entity has the same bytes as in release 0.4.0. */
         byte[] toBytes() {
-            return new WireWriter().i64(highestSequenceNr).i64(deletedTo).toBytes();
+            var out = new WireWriter().i64(highestSequenceNr).i64(deletedTo);
+            return (isTrimmed ? out.u8(1) : out).toBytes();
         }
     }
 
@@ -104,8 +116,12 @@ final class EventTable {
                             .toBytes());
         }
         store.setCounter(NEWEST_OFFSET_KEY, offset);
-        var deletedTo = entity(append.persistenceId()).deletedTo();
-        var entity = new EntityRow(append.events().getLast().sequenceNr(), deletedTo);
+        var before = entity(append.persistenceId());
+        var entity =
+                new EntityRow(
+                        append.events().getLast().sequenceNr(),
+                        before.deletedTo(),
+                        before.isTrimmed());
         store.map(Table.ENTITIES).put(append.persistenceId(), entity.toBytes());
     }
 
@@ -127,7 +143,57 @@ final class EventTable {
             key = events.higherKey(key);
         }
         store.map(Table.ENTITIES)
-                .put(persistenceId, new EntityRow(entity.highestSequenceNr(), to).toBytes());
+                .put(
+                        persistenceId,
+                        new EntityRow(entity.highestSequenceNr(), to, entity.isTrimmed())
+                                .toBytes());
+    }
+
+    long trimmedTo() {
+        return store.counter(TRIMMED_TO_KEY);
+    }
+
+    /** Returns whether a replay from this sequence number would miss events. */
+    boolean isTrimmed(String persistenceId, long sequenceNr) {
+        var entity = entity(persistenceId);
+        return entity.isTrimmed() && sequenceNr <= entity.deletedTo();
+    }
+
+    List<String> persistenceIds(String prefix) {
+        var ids = new ArrayList<String>();
+        for (var cursor = store.map(Table.ENTITIES).cursor(prefix);
+                cursor.hasNext() && cursor.next().startsWith(prefix); ) {
+            ids.add(cursor.getKey());
+        }
+        return ids;
+    }
+
+    JournalReply trim(long offset, SnapshotTable snapshots) {
+        long end = Math.min(offset, newestOffset());
+        var lastSequenceNrs = new TreeMap<String, Long>();
+        for (var cursor = store.map(Table.ORDER).cursor(Table.key(0));
+                cursor.hasNext() && Table.parseKey(cursor.next()) <= end; ) {
+            var in = new WireReader(cursor.getValue());
+            lastSequenceNrs.put(in.text(), in.i64());
+        }
+        for (var last : lastSequenceNrs.entrySet()) {
+            if (!snapshots.covers(last.getKey(), last.getValue())) {
+                return new JournalReply.GuardRefused(
+                        last.getKey() + " has no snapshot of these events");
+            }
+        }
+        lastSequenceNrs.forEach((id, sequenceNr) -> {
+            deleteTo(id, sequenceNr);
+            var entity = entity(id);
+            store.map(Table.ENTITIES)
+                    .put(
+                            id,
+                            new EntityRow(entity.highestSequenceNr(), entity.deletedTo(), true)
+                                    .toBytes());
+            snapshots.delete(new Command.DeleteSnapshots(id, SnapshotRange.upTo(sequenceNr - 1)));
+        });
+        store.setCounter(TRIMMED_TO_KEY, Math.max(end, trimmedTo()));
+        return new JournalReply.Done();
     }
 
     List<StoredEvent> read(Query.Events query) {

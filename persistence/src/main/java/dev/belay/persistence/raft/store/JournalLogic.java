@@ -6,12 +6,16 @@ import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.codec.QueryCodec;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
 import java.util.Collection;
+import java.util.function.Function;
 
 /**
  * Applies commands to a {@link JournalStore} and evaluates queries against it. The logic is
  * deterministic, with no clocks or randomness, so all voters reach the same state.
  */
 public final class JournalLogic {
+    private static final String SCRUBBED_TO_KEY = "scrubbed-to";
+
+    private final JournalStore store;
     private final EventTable events;
     private final SnapshotTable snapshots;
     private final ServerTable servers;
@@ -27,6 +31,7 @@ public final class JournalLogic {
      *     voters
      */
     public JournalLogic(JournalStore store, Collection<String> configuredVoters) {
+        this.store = store;
         events = new EventTable(store);
         snapshots = new SnapshotTable(store);
         servers = new ServerTable(store);
@@ -71,6 +76,11 @@ public final class JournalLogic {
             case Command.Append append -> append(append);
             case Command.DeleteTo(var persistenceId, var sequenceNr) -> {
                 events.deleteTo(persistenceId, sequenceNr);
+                yield new JournalReply.Done();
+            }
+            case Command.Trim(var offset) -> events.trim(offset, snapshots);
+            case Command.Scrub _ -> {
+                store.setCounter(SCRUBBED_TO_KEY, events.trimmedTo());
                 yield new JournalReply.Done();
             }
             case Command.SaveSnapshot save -> snapshots.save(save);
@@ -124,10 +134,11 @@ public final class JournalLogic {
         voterTable.setVoters(raftIds);
     }
 
-    public byte[] query(byte[] bytes) {
+    /** Answers an encoded query. */
+    public static byte[] answer(byte[] bytes, Function<Query, JournalReply> source) {
         JournalReply reply;
         try {
-            reply = query(QueryCodec.decode(bytes));
+            reply = source.apply(QueryCodec.decode(bytes));
         } catch (MalformedException e) {
             reply = new JournalReply.Malformed(String.valueOf(e.getMessage()));
         }
@@ -136,6 +147,14 @@ public final class JournalLogic {
 
     public JournalReply query(Query query) {
         return switch (query) {
+            case Query.Events read when events.isTrimmed(read.persistenceId(), read.from()) ->
+                    new JournalReply.Trimmed(events.trimmedTo());
+            case Query.History history when Math.max(1, history.from()) <= events.trimmedTo() ->
+                    new JournalReply.Trimmed(events.trimmedTo());
+            case Query.Extent() -> extent();
+            case Query.Entities(var prefix) ->
+                    new JournalReply.Entities(events.persistenceIds(prefix));
+            case Query.Archive _ -> new JournalReply.Malformed("The store has no archive");
             case Query.Events read -> new JournalReply.Events(events.read(read));
             case Query.HighestSequenceNr(var persistenceId) ->
                     new JournalReply.HighestSequenceNr(events.highestSequenceNr(persistenceId));
@@ -151,6 +170,11 @@ public final class JournalLogic {
                             clusterFormation.generation(),
                             versionTable.version());
         };
+    }
+
+    public JournalReply.Extent extent() {
+        return new JournalReply.Extent(
+                events.trimmedTo(), store.counter(SCRUBBED_TO_KEY), events.newestOffset());
     }
 
     public long newestOffset() {

@@ -4,6 +4,7 @@ import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.StoredEvent;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The Raft state machine's reply to a journal command or query. The text of a command's reply must
@@ -50,6 +51,28 @@ public sealed interface JournalReply {
     record Status(long newestOffset, long generation, int version) implements JournalReply {}
 
     record VoterRegistration(VoterTable.Registration registration) implements JournalReply {}
+
+    /** The requested events were trimmed, along with the whole history up to the offset. */
+    record Trimmed(long offset) implements JournalReply {}
+
+    /**
+     * The history has the offsets above {@code trimmedTo}.
+     *
+     * @param scrubbedTo how far it was trimmed at the last {@code Scrub}
+     */
+    record Extent(long trimmedTo, long scrubbedTo, long newestOffset) implements JournalReply {}
+
+    record Entities(List<String> persistenceIds) implements JournalReply {}
+
+    /**
+     * A file of the archive.
+     *
+     * @param skippedTo the end of the last file that was too old, or 0
+     * @param file empty if the archive has nothing newer
+     */
+    @SuppressWarnings("ArrayRecordComponent")
+    record Archived(long skippedTo, Optional<ArchiveFile> file, byte[] content)
+            implements JournalReply {}
 
     /** The request is not valid in this version. Nothing was stored. */
     record Malformed(String reason) implements JournalReply {}

@@ -36,6 +36,11 @@ public final class ReplyCodec {
      */
     private static final int VERSIONED_STATUS = 15;
 
+    private static final int TRIMMED = 16;
+    private static final int EXTENT = 17;
+    private static final int ENTITIES = 18;
+    private static final int ARCHIVED = 19;
+
     /** A verdict's wire code is its index in this list. */
     private static final List<Verdict> LEASE_VERDICTS =
             List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.SUSPECTED);
@@ -81,6 +86,18 @@ public final class ReplyCodec {
             }
             case JournalReply.VoterRegistration(var registration) ->
                     registration.write(out.u8(VOTER_REGISTRATION));
+            case JournalReply.Trimmed(var offset) -> out.u8(TRIMMED).i64(offset);
+            case JournalReply.Extent(var trimmedTo, var scrubbedTo, var newestOffset) ->
+                    out.u8(EXTENT).i64(trimmedTo).i64(scrubbedTo).i64(newestOffset);
+            case JournalReply.Entities(var ids) -> {
+                out.u8(ENTITIES).i32(ids.size());
+                ids.forEach(out::text);
+            }
+            case JournalReply.Archived(var skippedTo, var file, var content) ->
+                    out.u8(ARCHIVED)
+                            .i64(skippedTo)
+                            .text(file.map(ArchiveFile::name).orElse(""))
+                            .bytes(content);
             case JournalReply.Malformed(var reason) -> out.u8(MALFORMED).text(reason);
         }
         return out.toBytes();
@@ -121,6 +138,12 @@ public final class ReplyCodec {
                     case VERSIONED_STATUS -> new JournalReply.Status(in.i64(), in.i64(), in.i32());
                     case VOTER_REGISTRATION ->
                             new JournalReply.VoterRegistration(VoterTable.Registration.read(in));
+                    case TRIMMED -> new JournalReply.Trimmed(in.i64());
+                    case EXTENT -> new JournalReply.Extent(in.i64(), in.i64(), in.i64());
+                    case ENTITIES -> new JournalReply.Entities(in.list(4, in::text));
+                    case ARCHIVED ->
+                            new JournalReply.Archived(
+                                    in.i64(), ArchiveFile.parse(in.text()), in.bytes());
                     case MALFORMED -> new JournalReply.Malformed(in.text());
                     default -> throw new MalformedException("Unknown reply type " + code);
                 };

@@ -47,10 +47,15 @@ public final class SnapshotExport implements AutoCloseable {
         return !running && nextAttemptAt.hasPassed();
     }
 
-    /** Starts writing a snapshot from a view of the store, and closes the view afterward. */
-    public synchronized void start(JournalStore.View storeView, TermIndex termIndex) {
+    /**
+     * Starts writing a snapshot from a view of the store, and closes the view afterward.
+     *
+     * @param newStore where to build a store from the snapshot as well
+     */
+    public synchronized void start(
+            JournalStore.View storeView, TermIndex termIndex, Optional<Path> newStore) {
         running = true;
-        worker.execute(() -> run(storeView, termIndex));
+        worker.execute(() -> run(storeView, termIndex, newStore));
     }
 
     /** Registers a snapshot that has completed since the last call, and returns its Raft index. */
@@ -66,10 +71,10 @@ public final class SnapshotExport implements AutoCloseable {
         return Optional.of(snapshot.getIndex());
     }
 
-    private void run(JournalStore.View storeView, TermIndex termIndex) {
+    private void run(JournalStore.View storeView, TermIndex termIndex, Optional<Path> newStore) {
         Optional<SingleFileSnapshotInfo> snapshot = Optional.empty();
         try (storeView) {
-            snapshot = Optional.of(write(storeView, termIndex));
+            snapshot = Optional.of(write(storeView, termIndex, newStore));
         } catch (MVStoreException e) {
             onCorruption.accept(e);
         } catch (IOException | RuntimeException e) {
@@ -84,13 +89,17 @@ public final class SnapshotExport implements AutoCloseable {
         }
     }
 
-    private SingleFileSnapshotInfo write(JournalStore.View storeView, TermIndex termIndex)
+    private SingleFileSnapshotInfo write(
+            JournalStore.View storeView, TermIndex termIndex, Optional<Path> newStore)
             throws IOException {
         var target = storage.getSnapshotFile(termIndex.getTerm(), termIndex.getIndex());
         var partialFile = Path.of(target.getPath() + PARTIAL_SUFFIX);
         deletePartialFiles(partialFile.resolveSibling("."));
         try {
             SnapshotFile.write(storeView, partialFile);
+            if (newStore.isPresent()) {
+                SnapshotFile.restore(partialFile, newStore.get());
+            }
             // Write the checksum before renaming the file. Otherwise a crash could leave a snapshot
             // without a checksum, which Ratis would use unverified.
             var checksum = MD5FileUtil.computeMd5ForFile(partialFile.toFile());

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import org.h2.mvstore.MVStoreException;
 
 /**
  * Reads and writes a Raft snapshot, which holds an entire {@link JournalStore} in one flat file. A
@@ -56,6 +57,9 @@ public final class SnapshotFile {
                 var store = JournalStore.open(newStoreFile)) {
             read(in, store);
             store.sync();
+        } catch (IOException | MVStoreException e) {
+            Files.deleteIfExists(newStoreFile);
+            throw new IOException("Cannot build " + newStoreFile + ": " + e.getMessage(), e);
         }
         Files.move(
                 newStoreFile,

@@ -47,6 +47,12 @@ final class SnapshotTable {
         }
     }
 
+    /** Returns whether a snapshot includes this event. */
+    boolean covers(String persistenceId, long sequenceNr) {
+        var key = newestCandidateKey(persistenceId, SnapshotRange.upTo(Long.MAX_VALUE));
+        return key != null && key.compareTo(Table.entityKey(persistenceId, sequenceNr)) >= 0;
+    }
+
     /** Returns the newest snapshot in the range. */
     JournalReply load(Query.LoadSnapshot query) {
         var map = store.map(Table.SNAPSHOTS);

@@ -2,6 +2,7 @@ package dev.belay.persistence.raft.store;
 
 import dev.belay.os.DurableFile;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -23,6 +24,8 @@ import org.slf4j.LoggerFactory;
 public final class StoreDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
     private static final Path BOOT_ID_FILE = Path.of("/proc/sys/kernel/random/boot_id");
+
+    private static final String SCRUBBED_FILE = "scrubbed-to";
 
     private final Path directory;
     private final Path storeFile;
@@ -89,6 +92,48 @@ public final class StoreDirectory {
         SnapshotFile.restore(snapshotFile, storeFile);
     }
 
+    /** Returns where a new store is built, to replace one that has traces of deleted data. */
+    public Path rewrittenFile() {
+        return directory.resolve("journal.mv.rewritten");
+    }
+
+    /** Replaces the store's file. Both stores must be closed. */
+    public JournalStore switchToRewritten() throws IOException {
+        // Freeing a large file takes long, and happens only when this is closed.
+        var oldFile = FileChannel.open(storeFile);
+        try {
+            Files.move(rewrittenFile(), storeFile, StandardCopyOption.ATOMIC_MOVE);
+            return JournalStore.open(storeFile);
+        } finally {
+            Thread.ofPlatform().daemon().start(() -> release(oldFile));
+        }
+    }
+
+    private void release(FileChannel oldFile) {
+        try (oldFile) {
+            Files.deleteIfExists(damagedFile());
+        } catch (IOException e) {
+            LOG.warn("Cannot delete an old cluster log store in {}: {}", directory, e.toString());
+        }
+    }
+
+    private Path damagedFile() {
+        return directory.resolve("journal.mv.damaged");
+    }
+
+    /** Returns the offset up to which this disk has no trace of trimmed events. */
+    public long scrubbedTo() {
+        try {
+            return Long.parseLong(Files.readString(directory.resolve(SCRUBBED_FILE)));
+        } catch (IOException | NumberFormatException _) {
+            return 0;
+        }
+    }
+
+    public void markScrubbed(long offset) throws IOException {
+        DurableFile.write(directory.resolve(SCRUBBED_FILE), Long.toString(offset));
+    }
+
     /** Records that the store was synced and closed, so that it can be reused after a reboot. */
     public void markClosedCleanly() throws IOException {
         Files.deleteIfExists(openMarker);
@@ -98,10 +143,7 @@ public final class StoreDirectory {
     public void discard(String reason) throws IOException {
         if (Files.exists(storeFile)) {
             LOG.warn("Moving cluster log store {} aside: {}", storeFile, reason);
-            Files.move(
-                    storeFile,
-                    storeFile.resolveSibling("journal.mv.damaged"),
-                    StandardCopyOption.REPLACE_EXISTING);
+            Files.move(storeFile, damagedFile(), StandardCopyOption.REPLACE_EXISTING);
         }
     }
 

@@ -16,7 +16,10 @@ enum Table {
     EVENTS("events"),
     /** offset (position among the events of all entities) → key in {@link #EVENTS}. */
     ORDER("order"),
-    /** persistence id → highest stored sequence number, highest deleted sequence number. */
+    /**
+     * persistence id → highest stored sequence number, highest deleted sequence number, and a byte
+     * if it is trimmed.
+     */
     ENTITIES("entities"),
     /** persistence id, NUL, sequence number → timestamp, snapshot. */
     SNAPSHOTS("snapshots"),

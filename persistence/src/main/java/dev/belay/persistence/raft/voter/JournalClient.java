@@ -501,7 +501,7 @@ public final class JournalClient implements AutoCloseable {
         return votersToContact;
     }
 
-    List<RaftPeerId> otherVoters() {
+    public List<RaftPeerId> otherVoters() {
         return votersToContact.stream().filter(voter -> !voter.equals(self)).toList();
     }
 

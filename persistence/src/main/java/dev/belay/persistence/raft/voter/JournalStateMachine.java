@@ -2,6 +2,7 @@ package dev.belay.persistence.raft.voter;
 
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.ArchiveDirectory;
 import dev.belay.persistence.raft.store.CachingSnapshotStorage;
 import dev.belay.persistence.raft.store.JournalLogic;
 import dev.belay.persistence.raft.store.JournalReply;
@@ -12,7 +13,6 @@ import dev.belay.persistence.raft.store.UnknownCommandException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.Collection;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -31,6 +31,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
@@ -73,8 +74,8 @@ public final class JournalStateMachine extends BaseStateMachine {
     private final VoterDirectory voterDirectory;
     private final VotingPermit votingPermit;
     private final StoreDirectory storeDirectory;
-    private final Collection<String> configuredVoters;
-    private final boolean hasDynamicVoters;
+    private final StoreScrub scrub;
+    private final JournalSettings settings;
     private final Listener listener;
     private final CachingSnapshotStorage snapshotStorage = new CachingSnapshotStorage();
     private final SnapshotExport snapshotExport =
@@ -92,6 +93,8 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     private int bytesSinceStoreCommit;
 
+    private long trimmedTo;
+
     private volatile @Nullable VoterRequestHandler requestHandler;
     private volatile @Nullable RaftStorage storage;
     private volatile long newestOffset;
@@ -106,8 +109,8 @@ public final class JournalStateMachine extends BaseStateMachine {
         this.voterDirectory = voterDirectory;
         this.votingPermit = votingPermit;
         this.storeDirectory = new StoreDirectory(voterDirectory.storeDirectory());
-        this.configuredVoters = settings.voters().keySet();
-        this.hasDynamicVoters = settings.hasDynamicVoters();
+        this.scrub = new StoreScrub(storeDirectory);
+        this.settings = settings;
         this.listener = listener;
     }
 
@@ -119,7 +122,7 @@ public final class JournalStateMachine extends BaseStateMachine {
         requestHandler =
                 new VoterRequestHandler(
                         server,
-                        query -> withReadLock(journalLogic -> journalLogic.query(query)),
+                        query -> JournalLogic.answer(query, this::queryLocally),
                         () -> getLastAppliedTermIndex().getIndex(),
                         () -> !votingPermit.isGranted() || voterDirectory.isResyncing(),
                         voterDirectory.freshnessCounters());
@@ -179,7 +182,8 @@ public final class JournalStateMachine extends BaseStateMachine {
             var newStore =
                     storeDirectory.open(Optional.ofNullable(snapshotStorage.loadLatestSnapshot()));
             store = newStore;
-            logic = new JournalLogic(newStore, configuredVoters);
+            logic = new JournalLogic(newStore, settings.voters().keySet());
+            scrub.onStoreOpened();
             if (logic.clusterVersion() > ClusterVersion.NEWEST) {
                 throw new IOException(
                         "the cluster is at version %d, but this build of Belay supports only cluster versions %d and %d. Install the same build as on the other nodes"
@@ -215,6 +219,7 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     private byte[] apply(TermIndex termIndex, LogEntryProto entry) {
         var command = entry.getStateMachineLogEntry().getLogData().toByteArray();
+        long trimmedBefore = trimmedTo;
         var reply =
                 withWriteLock(openStore -> {
                     var result = Objects.requireNonNull(logic).apply(termIndex.getIndex(), command);
@@ -224,7 +229,9 @@ public final class JournalStateMachine extends BaseStateMachine {
                 });
         entriesSinceStoreCommit++;
         bytesSinceStoreCommit += command.length;
-        if (entriesSinceStoreCommit >= ENTRIES_PER_STORE_COMMIT
+        // A trim is a small command that changes many pages.
+        if (trimmedTo != trimmedBefore
+                || entriesSinceStoreCommit >= ENTRIES_PER_STORE_COMMIT
                 || bytesSinceStoreCommit >= BYTES_PER_STORE_COMMIT) {
             commitStore();
             entriesSinceStoreCommit = 0;
@@ -253,7 +260,7 @@ public final class JournalStateMachine extends BaseStateMachine {
     @Override
     public void notifyConfigurationChanged(
             long term, long index, RaftConfigurationProto configuration) {
-        if (hasDynamicVoters && index > getLastAppliedTermIndex().getIndex()) {
+        if (settings.hasDynamicVoters() && index > getLastAppliedTermIndex().getIndex()) {
             withWriteLock(_ -> {
                 Objects.requireNonNull(logic)
                         .setVoters(
@@ -266,7 +273,10 @@ public final class JournalStateMachine extends BaseStateMachine {
     }
 
     private void publishCounters() {
-        newestOffset = Objects.requireNonNull(logic).newestOffset();
+        var extent = Objects.requireNonNull(logic).extent();
+        trimmedTo = extent.trimmedTo();
+        scrub.onApplied(extent);
+        newestOffset = extent.newestOffset();
         generation = Objects.requireNonNull(logic).generation();
         clusterVersion = Objects.requireNonNull(logic).clusterVersion();
     }
@@ -362,7 +372,9 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     /** Reads this voter's own copy of the journal, which may lag behind the leader's. */
     public JournalReply queryLocally(Query query) {
-        return withReadLock(journalLogic -> journalLogic.query(query));
+        return query instanceof Query.Archive archive
+                ? ArchiveDirectory.in(settings.directory()).find(archive)
+                : withReadLock(journalLogic -> journalLogic.query(query));
     }
 
     private <T> T withReadLock(Function<JournalLogic, T> reader) {
@@ -405,16 +417,57 @@ public final class JournalStateMachine extends BaseStateMachine {
     public long takeSnapshot() {
         var finishedIndex = snapshotExport.registerFinishedSnapshot();
         if (finishedIndex.isPresent()) {
+            if (scrub.hasNewStore()) {
+                switchToScrubbedStore();
+            }
             return finishedIndex.get();
         }
         if (snapshotExport.canStart()) {
+            var newStore = scrub.onSnapshotBeginning();
             withWriteLock(openStore -> {
-                openStore.compact();
-                snapshotExport.start(openStore.openView(), getLastAppliedTermIndex());
+                if (newStore.isEmpty()) {
+                    openStore.compact();
+                }
+                snapshotExport.start(openStore.openView(), getLastAppliedTermIndex(), newStore);
                 return openStore;
             });
         }
         return RaftLog.INVALID_LOG_INDEX;
+    }
+
+    private void switchToScrubbedStore() {
+        try {
+            scrub.catchUp(
+                    getServer().join().getDivision(getGroupId()).getRaftLog(),
+                    getLastAppliedTermIndex(),
+                    settings);
+            withWriteLock(oldStore -> {
+                oldStore.closeWithoutCommit();
+                try {
+                    var newStore = storeDirectory.switchToRewritten();
+                    store = newStore;
+                    logic = new JournalLogic(newStore, settings.voters().keySet());
+                    return newStore;
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            });
+            snapshotStorage.cleanupOldSnapshots(
+                    new SnapshotRetentionPolicy() {
+                        @Override
+                        public int getNumSnapshotsRetained() {
+                            return 1;
+                        }
+                    });
+            scrub.finish();
+        } catch (IOException | MVStoreException e) {
+            LOG.warn("Cannot erase the trimmed events from this node's disk; will retry", e);
+        }
+    }
+
+    /** Returns whether a snapshot should be taken now, however short the Raft log is. */
+    boolean needsScrub() {
+        return scrub.isDue();
     }
 
     @Override

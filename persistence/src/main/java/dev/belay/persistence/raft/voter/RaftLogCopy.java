@@ -5,6 +5,7 @@ import dev.belay.os.DurableFile;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.ArchiveDirectory;
 import dev.belay.persistence.raft.store.JournalLogic;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.JournalStore;
@@ -158,7 +159,11 @@ public final class RaftLogCopy implements AutoCloseable {
     }
 
     public JournalReply query(Query query) {
-        return logic.query(query);
+        return query instanceof Query.Archive read ? archive().find(read) : logic.query(query);
+    }
+
+    public ArchiveDirectory archive() {
+        return ArchiveDirectory.in(workDirectory.resolveSibling(""));
     }
 
     /** Applies a command to the copy, and throws if it is rejected. */
@@ -166,7 +171,7 @@ public final class RaftLogCopy implements AutoCloseable {
         last = TermIndex.valueOf(last.getTerm(), last.getIndex() + 1);
         var request = CommandCodec.encode(new CommandCodec.Request(UUID.randomUUID(), command));
         var reply = ReplyCodec.decode(logic.apply(last.getIndex(), request));
-        if (last.getIndex() % ENTRIES_PER_COMMIT == 0) {
+        if (last.getIndex() % ENTRIES_PER_COMMIT == 0 || command instanceof Command.Trim) {
             store.commit();
         }
         if (!(reply instanceof JournalReply.Done)) {
@@ -194,6 +199,7 @@ public final class RaftLogCopy implements AutoCloseable {
         DurableFile.write(
                 target.logDirectory().resolve("raft-meta"),
                 "term=" + last.getTerm() + "\nvotedFor=\n");
+        archive().linkInto(ArchiveDirectory.in(settings.directory()));
         RaftFileSync.syncRecursively(settings.directory());
         DurableFile.force(settings.directory().resolve(".."));
     }

@@ -38,6 +38,9 @@ public final class RatisConfig {
 
     static final int MAX_COMMAND_BYTES = 4 << 20;
 
+    /** Small, because erasing trimmed events begins with filling a segment. */
+    public static final int SEGMENT_BYTES = 512 << 10;
+
     private static final int ENTRY_OVERHEAD_BYTES = 64 << 10;
 
     static {
@@ -107,8 +110,7 @@ public final class RatisConfig {
                 properties, settings.snapshotThreshold());
         RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(properties, true);
-        RaftServerConfigKeys.Log.setPurgeGap(
-                properties, (int) Math.min(1024, settings.snapshotThreshold()));
+        RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
         configureThreads(properties);
         return properties;
     }
@@ -149,8 +151,9 @@ public final class RatisConfig {
         // the batch being written, even if their entries differ. The voter would then acknowledge
         // entries that it does not have. One failed append would also fail all others.
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
-        RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf("8MB"));
-        RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf("1MB"));
+        RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(SEGMENT_BYTES));
+        RaftServerConfigKeys.Log.setPreallocatedSize(
+                properties, SizeInBytes.valueOf(SEGMENT_BYTES));
         // The leader's backoff for an unreachable voter, as pairs of delay and number of attempts.
         // The default delay grows to 7 s, so a voter that comes back could receive nothing for that
         // long.

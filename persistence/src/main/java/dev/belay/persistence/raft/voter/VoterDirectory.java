@@ -2,6 +2,7 @@ package dev.belay.persistence.raft.voter;
 
 import dev.belay.os.Directories;
 import dev.belay.os.DurableFile;
+import dev.belay.persistence.raft.store.ArchiveDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -77,6 +78,7 @@ final class VoterDirectory {
         if (!hasLog() || Files.exists(obsoleteMarker())) {
             // A store is invalid without its log, and a partly initialized log holds no entries.
             Directories.delete(storeDirectory());
+            Directories.delete(ArchiveDirectory.in(directory).path());
             Directories.delete(raftDirectory());
             Files.deleteIfExists(rollbackMarker());
             Files.deleteIfExists(obsoleteMarker());

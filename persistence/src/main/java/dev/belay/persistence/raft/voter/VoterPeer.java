@@ -7,6 +7,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +16,7 @@ import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.GroupManagementRequest;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.ExitUtils;
@@ -403,7 +405,24 @@ public final class VoterPeer implements AutoCloseable {
         if (currentMonitor != null && hasLocalGroup) {
             currentMonitor.poll();
             receivedSnapshots.deleteAbandoned();
+            if (stateMachine.needsScrub() && leader() != null && hasAppliedOwnLog()) {
+                requestSnapshot();
+            }
         }
+    }
+
+    /** One request starts the snapshot, and a later one puts it to use. */
+    private void requestSnapshot() {
+        var openServer = Objects.requireNonNull(server);
+        var _ =
+                openServer.snapshotManagementAsync(
+                        SnapshotManagementRequest.newCreate(
+                                ClientId.randomId(),
+                                openServer.getId(),
+                                RatisConfig.groupId(settings),
+                                0,
+                                settings.requestTimeout().toMillis(),
+                                1));
     }
 
     /**

@@ -8,12 +8,14 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import dev.belay.persistence.raft.store.ArchiveFile;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.store.VoterTable;
 import dev.belay.persistence.raft.voter.VoterResponse;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.UUID;
 import java.util.function.Function;
@@ -49,7 +51,9 @@ class CodecTest {
                 new Command.RecordJoin("a", SAMPLE_UUID),
                 new Command.RegisterVoter("a"),
                 new Command.ReadmitVoter("a"),
-                new Command.UpgradeVersion(2));
+                new Command.UpgradeVersion(2),
+                new Command.Trim(1L << 40),
+                new Command.Scrub(0));
     }
 
     static List<Query> queries() {
@@ -60,7 +64,10 @@ class CodecTest {
                 new Query.RenewLease("alpha", 4),
                 new Query.History(1, 2, 3),
                 new Query.Status(),
-                new Query.VoterRegistration("a"));
+                new Query.VoterRegistration("a"),
+                new Query.Extent(),
+                new Query.Entities("vm|"),
+                new Query.Archive(1, 2));
     }
 
     static List<JournalReply> replies() {
@@ -81,6 +88,11 @@ class CodecTest {
                 new JournalReply.Status(1, 2, 3),
                 new JournalReply.VoterRegistration(
                         new VoterTable.Registration(VoterTable.Participation.READMITTED, 2)),
+                new JournalReply.Trimmed(4),
+                new JournalReply.Extent(3, 2, 9),
+                new JournalReply.Entities(List.of("vm|a", "vm|ä")),
+                new JournalReply.Archived(0, Optional.empty(), new byte[0]),
+                new JournalReply.Archived(2, Optional.of(new ArchiveFile(3, 7, 100)), BYTES),
                 new JournalReply.Malformed("invalid request"));
     }
 

@@ -1,6 +1,5 @@
-package dev.belay.feature.activity;
+package dev.belay.decision.task;
 
-import dev.belay.decision.task.TaskState;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -29,11 +28,11 @@ public record Activity(
         ACCOUNT
     }
 
-    Activity withResult(TaskState newResult, String newDetail) {
+    public Activity withResult(TaskState newResult, String newDetail) {
         return new Activity(id, at, user, subject, name, text, newResult, newDetail);
     }
 
-    Activity withText(String newText) {
+    public Activity withText(String newText) {
         return new Activity(id, at, user, subject, name, newText, result, detail);
     }
 }

@@ -1,0 +1,19 @@
+package dev.belay.node;
+
+import dev.belay.cluster.ClusterProjection;
+import dev.belay.cluster.Projection;
+import dev.belay.feature.activity.ActivityProjection;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** The read models that a checkpoint stores. Every reader of the whole cluster log must be one. */
+public final class Projections {
+    public static final Map<String, Supplier<Projection>> ALL =
+            Map.of(
+                    ClusterProjection.NAME,
+                    ClusterProjection::new,
+                    ActivityProjection.NAME,
+                    ActivityProjection::new);
+
+    private Projections() {}
+}
