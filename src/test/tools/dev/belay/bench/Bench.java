@@ -15,6 +15,7 @@ import picocli.CommandLine.Spec;
                 "Benchmark Belay on this machine. All benchmarks except scale and serialization require root.",
         subcommands = {
             FailoverBench.class,
+            AgeBench.class,
             CostBench.class,
             DiskBench.class,
             ImportBench.class,

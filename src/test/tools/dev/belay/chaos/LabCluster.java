@@ -102,6 +102,10 @@ final class LabCluster implements TargetCluster {
         private String settings() {
             return BASE_SETTINGS
                     + (change == ClusterChange.JOIN ? FIVE_VOTERS_SETTING : "")
+                    // Release 0.4.0 does not know this setting.
+                    + (change == ClusterChange.UPDATE
+                            ? ""
+                            : "\nbelay.journal.checkpoint-events = 20")
                     + lease.map(duration ->
                                     "\nbelay.lease.duration = %dms".formatted(duration.toMillis()))
                             .orElse("");

@@ -1,0 +1,381 @@
+package dev.belay.system;
+
+import static java.util.stream.Collectors.toMap;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+
+import dev.belay.bench.LabAging;
+import dev.belay.bench.SyntheticHistory;
+import dev.belay.cluster.ClusterProjection;
+import dev.belay.cluster.JournalFeed;
+import dev.belay.cluster.Projection;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.SecretHash;
+import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.feature.history.LogKeeper;
+import dev.belay.feature.status.EventView;
+import dev.belay.model.JournalEvent;
+import dev.belay.node.Projections;
+import dev.belay.persistence.kryo.DecisionTypes;
+import dev.belay.persistence.kryo.KryoCodec;
+import dev.belay.persistence.kryo.ModelTypes;
+import dev.belay.persistence.raft.OfflineJournal;
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.history.LogHistory;
+import dev.belay.persistence.raft.history.TrimPolicy;
+import dev.belay.persistence.raft.voter.RaftLogCopy;
+import dev.belay.persistence.raft.voter.RatisConfig;
+import java.io.IOException;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.platform.commons.support.ReflectionSupport;
+
+/** Trims the logs of all releases and generated ones, with the product's own code but no node. */
+class CheckpointTest {
+    private static final TrimPolicy POLICY =
+            new TrimPolicy(10, Duration.ofDays(1), Duration.ofDays(36_500), 1 << 30);
+    private static final Instant START = Instant.parse("2027-01-01T00:00:00Z");
+
+    @TempDir Path directory;
+
+    private RaftLogCopy log;
+    private OfflineJournal journal;
+    private LogHistory history;
+
+    private void open(Path journalDirectory) throws IOException {
+        log = LabAging.read(journalDirectory);
+        journal = LabAging.open(log);
+        journal.upgradeToNewestVersion();
+        history = journal.history();
+    }
+
+    private void openRelease(String release) throws IOException {
+        Script.run(
+                "tar",
+                "-xf",
+                "releases/" + release + "/data.tar.xz",
+                "-C",
+                directory.toString(),
+                "bravo/data/journal");
+        try (var groups = Files.list(directory.resolve("bravo/data/journal/raft"))) {
+            // The first release has another group ID.
+            var group = groups.findFirst().orElseThrow();
+            Files.move(
+                    group, group.resolveSibling(RatisConfig.DEFAULT_GROUP_ID.getUuid().toString()));
+        }
+        open(directory.resolve("bravo/data/journal"));
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        journal.close();
+        log.close();
+    }
+
+    private List<JournalFeed.Entry> untrimmedEntries() {
+        var extent = history.journal().extent();
+        var entries = new ArrayList<JournalFeed.Entry>();
+        history.events().forEach(extent.trimmedTo() + 1, extent.newestOffset(), entries::add);
+        return entries;
+    }
+
+    private void poll(TrimPolicy policy, Instant now) {
+        var keeper = new LogKeeper(history, policy, Projections.ALL, () -> true, Duration.ZERO);
+        keeper.poll(now);
+        assertThat(keeper.problem()).isEmpty();
+    }
+
+    /** Writes two checkpoints a day apart, after which the whole log is trimmed. */
+    private void trimAll(TrimPolicy policy, Instant now) {
+        poll(policy, now);
+        poll(policy, now.plus(policy.checkpointAge()));
+        var extent = history.journal().extent();
+        assertThat(extent.trimmedTo()).isEqualTo(extent.newestOffset());
+    }
+
+    private void addHours(int first, int count) throws IOException {
+        var generator = new SyntheticHistory(3, journal::append);
+        if (first == 0) {
+            generator.begin(START);
+        }
+        for (int hour = first; hour < first + count; hour++) {
+            generator.addHour(START.plus(Duration.ofHours(hour)));
+        }
+    }
+
+    /**
+     * Returns all fields of a projection as plain values, so that none can be left out of a
+     * checkpoint.
+     */
+    private static Object contentsOf(Object value) {
+        return switch (value) {
+            case Map<?, ?> map ->
+                    map.entrySet().stream()
+                            .collect(
+                                    toMap(
+                                            Map.Entry::getKey,
+                                            entry -> contentsOf(entry.getValue())));
+            case Set<?> set -> Set.copyOf(set);
+            case Collection<?> items -> items.stream().map(CheckpointTest::contentsOf).toList();
+            case Record _, Enum<?> _ -> value;
+            case Singletons singletons -> Singletons.ALL.stream().map(singletons::state).toList();
+            default ->
+                    !value.getClass().getName().startsWith("dev.belay.")
+                            ? value
+                            : Stream.of(value.getClass().getDeclaredFields())
+                                    .filter(field -> !Modifier.isStatic(field.getModifiers()))
+                                    .collect(
+                                            toMap(
+                                                    Field::getName,
+                                                    field ->
+                                                            contentsOf(
+                                                                    ReflectionSupport
+                                                                            .tryToReadFieldValue(
+                                                                                    field, value)
+                                                                            .getOrThrow(
+                                                                                    IllegalStateException
+                                                                                            ::new))));
+        };
+    }
+
+    private static Stream<String> differences(String path, Object actual, Object expected) {
+        if (Objects.equals(actual, expected)) {
+            return Stream.empty();
+        }
+        return actual instanceof Map<?, ?> left && expected instanceof Map<?, ?> right
+                ? Stream.concat(left.keySet().stream(), right.keySet().stream())
+                        .distinct()
+                        .flatMap(
+                                key -> differences(path + "/" + key, left.get(key), right.get(key)))
+                : Stream.of("%s is %s instead of %s".formatted(path, actual, expected));
+    }
+
+    private static Projection replay(Projection projection, List<JournalFeed.Entry> entries) {
+        entries.forEach(projection::apply);
+        var _ = projection.save(); // This ends the last commit.
+        return projection;
+    }
+
+    /** A running node may be anywhere before the checkpoint when it meets trimmed events. */
+    static void assertCheckpointAndTailEqualFullReplay(
+            List<JournalFeed.Entry> entries, long seed, int count) {
+        var codec = KryoCodec.of(List.of(new ModelTypes(), new DecisionTypes()));
+        var random = new Random(seed);
+        // A checkpoint is never inside one write, and a write belongs to one entity.
+        var boundaries =
+                IntStream.range(1, entries.size())
+                        .filter(i ->
+                                !entries.get(i)
+                                        .persistenceId()
+                                        .equals(entries.get(i - 1).persistenceId()))
+                        .toArray();
+        Projections.ALL.forEach((name, factory) -> {
+            var expected = contentsOf(replay(factory.get(), entries));
+            for (int i = 0; i < count; i++) {
+                int split = boundaries[random.nextInt(boundaries.length)];
+                var records =
+                        replay(factory.get(), entries.subList(0, split)).save().stream()
+                                .map(record ->
+                                        assertDoesNotThrow(() ->
+                                                codec.fromBytes(
+                                                        codec.toBytes(record),
+                                                        codec.manifest(record))))
+                                .toList();
+                var restored =
+                        replay(
+                                factory.get(),
+                                entries.subList(
+                                        0, random.nextBoolean() ? 0 : random.nextInt(split)));
+
+                restored.restore(records);
+
+                var actual = contentsOf(replay(restored, entries.subList(split, entries.size())));
+                assertThat(differences(name, actual, expected))
+                        .as("seed %d, split at %d", seed, split)
+                        .isEmpty();
+            }
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "126c844",
+                "0.1.0",
+                "0.2.0",
+                "0.2.0/accounts",
+                "0.3.0",
+                "0.4.0",
+                "0.4.0/accounts"
+            })
+    void recordedLogLosesNothing(String release) throws IOException {
+        openRelease(release);
+        addHours(0, 2);
+        var entries = untrimmedEntries();
+        var entities = history.entities();
+        var states = entities.persistenceIds().stream().collect(toMap(id -> id, entities::stateOf));
+        assertCheckpointAndTailEqualFullReplay(entries, release.hashCode(), 25);
+
+        trimAll(POLICY, Instant.now());
+
+        assertThat(states)
+                .allSatisfy(
+                        (id, state) -> assertThat(entities.stateOf(id)).as(id).isEqualTo(state));
+        assertThat(archivedLines()).isEqualTo(entries.stream().map(EventView::toLine).toList());
+        assertThat(history.lastEventAt())
+                .isEqualTo(((JournalEvent) entries.getLast().event()).at());
+        Projections.ALL.forEach((name, factory) ->
+                assertThat(history.checkpoints().load(name, entries.size()).orElseThrow().records())
+                        .isEqualTo(replay(factory.get(), entries).save()));
+    }
+
+    private List<String> archivedLines() {
+        var lines = new ArrayList<String>();
+        long end = history.journal().extent().trimmedTo();
+        while (lines.size() < end) {
+            var page = history.archive().read(lines.size() + 1, Optional.empty(), end);
+            assertThat(page.first()).isEqualTo(lines.size() + 1);
+            lines.addAll(page.lines());
+        }
+        return lines;
+    }
+
+    @Test
+    void archiveHasNoSecret() throws IOException {
+        openRelease("0.4.0/accounts");
+        journal.append(
+                Singletons.ALERT_RECEIVERS.persistenceId(),
+                List.of(
+                        new AlertReceivers.ReceiverSet(
+                                START,
+                                new AlertReceivers.WebhookReceiver(
+                                        "chat",
+                                        new Secret("http://127.0.0.1/hook-secret"),
+                                        "json"))));
+        var secrets =
+                untrimmedEntries().stream()
+                        .flatMap(entry -> secretsIn(entry.event()))
+                        .filter(secret -> !secret.isEmpty())
+                        .distinct()
+                        .toList();
+
+        trimAll(POLICY, Instant.now());
+
+        assertThat(secrets).hasSizeGreaterThan(5);
+        assertThat(String.join("\n", archivedLines())).doesNotContain(secrets);
+    }
+
+    private static Stream<String> secretsIn(Object value) {
+        return switch (value) {
+            case Secret secret -> Stream.of(secret.value());
+            case SecretHash hash -> Stream.of(hash.hash());
+            case Optional<?> optional -> optional.stream().flatMap(CheckpointTest::secretsIn);
+            case Collection<?> items -> items.stream().flatMap(CheckpointTest::secretsIn);
+            case Record record ->
+                    Stream.of(record.getClass().getRecordComponents())
+                            .flatMap(component ->
+                                    secretsIn(
+                                            ReflectionSupport.invokeMethod(
+                                                    component.getAccessor(), record)));
+            default -> Stream.empty();
+        };
+    }
+
+    @Test
+    void entityIsNeverReplayedWithoutItsTrimmedEvents() throws IOException {
+        open(directory);
+        addHours(0, 2);
+        assertThatThrownBy(() -> log.apply(new Command.Trim(5)))
+                .hasMessageContaining("has no snapshot");
+        trimAll(POLICY, START);
+
+        long sequenceNr =
+                history.journal().snapshot("vm|aged0", Long.MAX_VALUE).orElseThrow().sequenceNr();
+        log.apply(new Command.SaveSnapshot("vm|aged0", sequenceNr, 0, new byte[3]));
+
+        assertThatThrownBy(() -> history.entities().stateOf("vm|aged0"))
+                .isInstanceOf(JournalFeed.TrimmedException.class);
+        assertThatThrownBy(() -> history.events().forEach(1, 1, _ -> {}))
+                .isInstanceOf(JournalFeed.TrimmedException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"checkpoint", "checkpoint-part"})
+    void damagedCheckpointIsReplacedByOlderOneAndStopsTrimming(String id) throws IOException {
+        open(directory);
+        for (int hour = 0; hour < 2; hour++) {
+            addHours(hour, 1);
+            poll(POLICY, START);
+        }
+        long trimmedTo = history.journal().extent().trimmedTo();
+        var newest = history.journal().snapshot(id, Long.MAX_VALUE).orElseThrow();
+        var bytes = newest.bytes().clone();
+        bytes[bytes.length / 2] ^= 1;
+        log.apply(new Command.SaveSnapshot(id, newest.sequenceNr(), 0, bytes));
+
+        assertThat(
+                        history.checkpoints()
+                                .load(ClusterProjection.NAME, trimmedTo)
+                                .orElseThrow()
+                                .offset())
+                .isEqualTo(trimmedTo);
+        assertThat(history.recentDamage()).get().asString().contains("Checkpoint 2 is damaged");
+        addHours(2, 1);
+        poll(POLICY, START);
+        assertThat(history.journal().extent().trimmedTo()).isEqualTo(trimmedTo);
+        addHours(3, 1);
+        poll(POLICY, START);
+        assertThat(history.journal().extent().trimmedTo()).isGreaterThan(trimmedTo);
+    }
+
+    @Test
+    void archiveExpiresAndReportsWhatIsMissing() throws IOException {
+        var policy = new TrimPolicy(10, Duration.ofDays(1), Duration.ofHours(5), 1 << 30);
+        open(directory);
+        for (int hour = 0; hour < 10; hour++) {
+            addHours(hour, 1);
+            poll(policy, START.plus(Duration.ofHours(hour + 1)));
+        }
+        // A clock that is years ahead expires nothing more.
+        trimAll(policy, START.plus(Duration.ofDays(5000)));
+        var files = log.archive().files();
+        long end = files.getLast().last();
+        assertThat(files).hasSize(6);
+        assertThat(history.archive().read(1, Optional.empty(), end))
+                .returns(1L, JournalFeed.ArchivePage::wanted)
+                .returns(files.getFirst().first(), JournalFeed.ArchivePage::first);
+        assertThat(history.archive().read(1, Optional.of(START.plus(Duration.ofHours(9))), end))
+                .returns(files.getLast().first(), JournalFeed.ArchivePage::wanted)
+                .returns(files.getLast().first(), JournalFeed.ArchivePage::first);
+
+        var torn = files.get(2);
+        Files.write(log.archive().pathOf(torn), Arrays.copyOf(log.archive().read(torn), 100));
+
+        assertThat(history.archive().read(torn.first(), Optional.empty(), end))
+                .returns(torn.first(), JournalFeed.ArchivePage::wanted)
+                .returns(torn.last() + 1, JournalFeed.ArchivePage::first);
+        assertThat(history.recentDamage()).get().asString().contains(torn.name());
+    }
+}
