@@ -12,11 +12,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Recovers an unencrypted cluster with a static node list, after two of its three nodes are lost.
+ * Recovers an unencrypted cluster with a static node list and a trimmed log, after two of its three
+ * nodes are lost.
  */
 @Tag("join")
 class ClusterRecoveryTest {
-    @RegisterExtension static final LabExtension LAB = new LabExtension("recovery");
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension(
+                    "recovery",
+                    options -> options.withSettings("belay.journal.checkpoint-age = 5s"));
 
     @Test
     void survivorKeepsVmsAndSchedulesAndIgnoresReturningNode() throws IOException {
@@ -41,6 +46,12 @@ class ClusterRecoveryTest {
         var plan = "{\"to\": \"%s\", \"keep\": 7}".formatted(lab.sharedDirectory());
         assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/mir/backup/plan", plan).status())
                 .isEqualTo(200);
+
+        await("the whole log is trimmed")
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() ->
+                        lab.get("/api/v1/concerns").orElseThrow().at("/log/events").asLong(-1)
+                                == 0);
 
         lab.cutPower("witness");
         assertThat(commands.run("alpha", 1, "recover --yes"))
@@ -74,6 +85,9 @@ class ClusterRecoveryTest {
         });
         assertThat(get("/backups")).contains("mir");
         assertThat(get("/servers")).doesNotContain("bravo");
+        assertThat(get("/events?from=1&max=1000"))
+                .contains("MirrorReached")
+                .doesNotContain("EventsMissing");
         assertThat(cluster.nodePid("alpha")).isEqualTo(pid);
         assertThat(RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status())
                 .isEqualTo(503);

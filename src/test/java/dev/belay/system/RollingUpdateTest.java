@@ -9,7 +9,6 @@ import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
@@ -25,37 +24,12 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class RollingUpdateTest {
-    private static final Path OLD_BUILD_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
-
-    /** Starts the new build if the node's update marker exists, and the old build otherwise. */
-    private static final Path LAUNCHER = Path.of("resources/either.sh").toAbsolutePath();
-
-    private static final Path NEW_BUILD_LIB =
-            Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
 
     @RegisterExtension
-    static final LabExtension LAB =
-            new LabExtension(
-                    "update",
-                    options ->
-                            options.withNodeCommand(
-                                            List.of(
-                                                    "bash",
-                                                    LAUNCHER.toString(),
-                                                    OLD_BUILD_LIB.toString(),
-                                                    NEW_BUILD_LIB.toString()))
-                                    .withEnvironment(
-                                            Map.of(
-                                                    "JAVA_HOME",
-                                                    System.getProperty("java.home"),
-                                                    // The lease must outlast a node restart.
-                                                    // Restarts are slow here, because the nodes
-                                                    // have no AOT cache and the machine is busy.
-                                                    "BELAY_LEASE_DURATION",
-                                                    "15s"))
-                                    .withSettings("belay.calm.cool-down = 1s"));
+    static final LabExtension LAB = new LabExtension("update", TwoBuilds::configure);
 
+    private final TwoBuilds builds = new TwoBuilds(LAB.lab());
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     /** The VM starts with one line of data on its disk, and that line must survive every step. */
@@ -68,8 +42,8 @@ class RollingUpdateTest {
         var firstServer = cluster.serverOf("web");
         var secondServer = cluster.otherServer(firstServer);
 
-        updateNode(WITNESS);
-        updateNode(firstServer);
+        builds.update(WITNESS);
+        builds.update(firstServer);
         assertThat(guest.diskLineCount()).as("the VM kept running").isEqualTo(1);
         assertThat(releasesByNode())
                 .containsEntry(secondServer, "0.4.0-SNAPSHOT [3,4]")
@@ -111,7 +85,7 @@ class RollingUpdateTest {
         failOver("web", guest);
         failOver("web", guest);
 
-        updateNode(secondServer);
+        builds.update(secondServer);
         assertThat(callApi(secondServer, "POST", "/api/v1/cluster/version/finish").status())
                 .isEqualTo(200);
         for (var node : LAB.lab().nodes()) {
@@ -205,16 +179,6 @@ class RollingUpdateTest {
                         .formatted(verifyEveryDays));
     }
 
-    private static void updateNode(String node) throws IOException {
-        Files.writeString(updateMarker(node), "");
-        LAB.lab().crashNodeProcess(node);
-        LAB.lab().awaitReady(node, ClusterDriver.TIMEOUT);
-    }
-
-    private static Path updateMarker(String node) {
-        return LAB.lab().configFile(node).resolveSibling("updated");
-    }
-
     private void failOver(String vm, GuestClient guest) {
         var server = cluster.serverOf(vm);
         long epoch = cluster.epoch(vm);
@@ -228,14 +192,14 @@ class RollingUpdateTest {
     }
 
     /** The expected log message must match the old build's wording. */
-    private static void assertOldBuildRefusesToStart(String node) throws IOException {
-        Files.delete(updateMarker(node));
+    private void assertOldBuildRefusesToStart(String node) throws IOException {
+        Files.delete(builds.updateMarker(node));
         LAB.lab().crashNodeProcess(node);
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(LAB.lab().lastLogLines(node, 20))
                                 .anyMatch(line -> line.contains("This cluster requires Belay")));
-        Files.writeString(updateMarker(node), "");
+        Files.writeString(builds.updateMarker(node), "");
         LAB.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 

@@ -2232,7 +2232,7 @@ paths:
       x-role: viewer
       summary: List operations with their users and results, newest first
       description: >-
-        Covers the last 20,000 operations. Only admins see those on accounts.
+        Covers the last 20,000 operations, and the last 1,000 scheduled backups beside them. Only admins see those on accounts.
       parameters:
         - {name: name, in: query, description: 'Only this VM or server', schema: {type: string}}
         - {name: by, in: query, description: 'Only this user or token, or Belay', schema: {type: string}}
