@@ -157,6 +157,7 @@ class AgedClusterTest {
             from = page.path("next").asLong();
         }
         assertThat(types).contains("VmCreated");
+        types.removeAll(List.of("CopyChecked", "VmSettled")); // These are routine.
         return types;
     }
 

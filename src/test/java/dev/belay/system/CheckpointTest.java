@@ -1,26 +1,25 @@
 package dev.belay.system;
 
+import static dev.belay.system.ProjectionCheck.assertCheckpointAndTailEqualFullReplay;
+import static dev.belay.system.ProjectionCheck.replay;
 import static java.util.stream.Collectors.toMap;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.belay.bench.LabAging;
 import dev.belay.bench.SyntheticHistory;
 import dev.belay.cluster.ClusterProjection;
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.Projection;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.decision.task.SavedActivity;
+import dev.belay.feature.activity.ActivityProjection;
 import dev.belay.feature.history.LogKeeper;
 import dev.belay.feature.status.EventView;
 import dev.belay.model.JournalEvent;
 import dev.belay.node.Projections;
-import dev.belay.persistence.kryo.DecisionTypes;
-import dev.belay.persistence.kryo.KryoCodec;
-import dev.belay.persistence.kryo.ModelTypes;
 import dev.belay.persistence.raft.OfflineJournal;
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.history.LogHistory;
@@ -28,8 +27,6 @@ import dev.belay.persistence.raft.history.TrimPolicy;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
 import dev.belay.persistence.raft.voter.RatisConfig;
 import java.io.IOException;
-import java.lang.reflect.Field;
-import java.lang.reflect.Modifier;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -38,12 +35,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.Random;
-import java.util.Set;
-import java.util.stream.IntStream;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -123,100 +116,6 @@ class CheckpointTest {
         for (int hour = first; hour < first + count; hour++) {
             generator.addHour(START.plus(Duration.ofHours(hour)));
         }
-    }
-
-    /**
-     * Returns all fields of a projection as plain values, so that none can be left out of a
-     * checkpoint.
-     */
-    private static Object contentsOf(Object value) {
-        return switch (value) {
-            case Map<?, ?> map ->
-                    map.entrySet().stream()
-                            .collect(
-                                    toMap(
-                                            Map.Entry::getKey,
-                                            entry -> contentsOf(entry.getValue())));
-            case Set<?> set -> Set.copyOf(set);
-            case Collection<?> items -> items.stream().map(CheckpointTest::contentsOf).toList();
-            case Record _, Enum<?> _ -> value;
-            case Singletons singletons -> Singletons.ALL.stream().map(singletons::state).toList();
-            default ->
-                    !value.getClass().getName().startsWith("dev.belay.")
-                            ? value
-                            : Stream.of(value.getClass().getDeclaredFields())
-                                    .filter(field -> !Modifier.isStatic(field.getModifiers()))
-                                    .collect(
-                                            toMap(
-                                                    Field::getName,
-                                                    field ->
-                                                            contentsOf(
-                                                                    ReflectionSupport
-                                                                            .tryToReadFieldValue(
-                                                                                    field, value)
-                                                                            .getOrThrow(
-                                                                                    IllegalStateException
-                                                                                            ::new))));
-        };
-    }
-
-    private static Stream<String> differences(String path, Object actual, Object expected) {
-        if (Objects.equals(actual, expected)) {
-            return Stream.empty();
-        }
-        return actual instanceof Map<?, ?> left && expected instanceof Map<?, ?> right
-                ? Stream.concat(left.keySet().stream(), right.keySet().stream())
-                        .distinct()
-                        .flatMap(
-                                key -> differences(path + "/" + key, left.get(key), right.get(key)))
-                : Stream.of("%s is %s instead of %s".formatted(path, actual, expected));
-    }
-
-    private static Projection replay(Projection projection, List<JournalFeed.Entry> entries) {
-        entries.forEach(projection::apply);
-        var _ = projection.save(); // This ends the last commit.
-        return projection;
-    }
-
-    /** A running node may be anywhere before the checkpoint when it meets trimmed events. */
-    static void assertCheckpointAndTailEqualFullReplay(
-            List<JournalFeed.Entry> entries, long seed, int count) {
-        var codec = KryoCodec.of(List.of(new ModelTypes(), new DecisionTypes()));
-        var random = new Random(seed);
-        // A checkpoint is never inside one write, and a write belongs to one entity.
-        var boundaries =
-                IntStream.range(1, entries.size())
-                        .filter(i ->
-                                !entries.get(i)
-                                        .persistenceId()
-                                        .equals(entries.get(i - 1).persistenceId()))
-                        .toArray();
-        Projections.ALL.forEach((name, factory) -> {
-            var expected = contentsOf(replay(factory.get(), entries));
-            for (int i = 0; i < count; i++) {
-                int split = boundaries[random.nextInt(boundaries.length)];
-                var records =
-                        replay(factory.get(), entries.subList(0, split)).save().stream()
-                                .map(record ->
-                                        assertDoesNotThrow(() ->
-                                                codec.fromBytes(
-                                                        codec.toBytes(record),
-                                                        codec.manifest(record))))
-                                .toList();
-                var restored =
-                        replay(
-                                factory.get(),
-                                entries.subList(
-                                        0, random.nextBoolean() ? 0 : random.nextInt(split)));
-
-                restored.restore(records);
-
-                var actual = contentsOf(replay(restored, entries.subList(split, entries.size())));
-                assertThat(differences(name, actual, expected))
-                        .as("seed %d, split at %d", seed, split)
-                        .isEmpty();
-            }
-        });
     }
 
     @ParameterizedTest
@@ -301,6 +200,26 @@ class CheckpointTest {
                                                     component.getAccessor(), record)));
             default -> Stream.empty();
         };
+    }
+
+    @Test
+    void scheduledBackupsDoNotDisplaceActions() throws IOException {
+        open(directory);
+        addHours(0, 400);
+
+        var activities =
+                replay(new ActivityProjection(), untrimmedEntries()).save().stream()
+                        .flatMap(record ->
+                                record instanceof SavedActivity.ListedActivity listed
+                                        ? Stream.of(listed)
+                                        : Stream.empty())
+                        .collect(
+                                Collectors.partitioningBy(SavedActivity.ListedActivity::isRoutine));
+
+        assertThat(activities.get(true))
+                .hasSize(1000)
+                .allMatch(listed -> listed.activity().text().startsWith("Back up"));
+        assertThat(activities.get(false).getFirst().activity().at()).isEqualTo(START);
     }
 
     @Test

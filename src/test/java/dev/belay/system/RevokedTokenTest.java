@@ -6,6 +6,11 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.bench.LabAging;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessEvent;
+import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.Permissions;
+import dev.belay.decision.access.Role;
+import dev.belay.decision.access.SecretHash;
+import dev.belay.feature.access.Secrets;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -25,6 +30,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("update")
 class RevokedTokenTest {
+    private static final String TOKEN = "belay0123456789abcdef0123456789";
+    private static final String READY = "/api/v1/health/ready";
+
     @RegisterExtension
     static final LabExtension LAB = new LabExtension("revoked", 1, 0, TwoBuilds::configure);
 
@@ -33,37 +41,45 @@ class RevokedTokenTest {
         var lab = LAB.lab();
         var node = lab.nodes().getFirst();
         new ClusterDriver(lab).finishUpdate();
-        var issued =
-                RawApi.call(
-                        lab,
-                        "POST",
-                        "/api/v1/tokens",
-                        "{\"name\": \"old\", \"role\": \"admin\", \"forSeconds\": 3600}");
-        assertThat(issued.status()).as(issued.errorText()).isEqualTo(201);
         var request =
                 HttpRequest.newBuilder(lab.apiUri(node).resolve("/api/v1/session"))
-                        .header("Authorization", "Bearer " + issued.body().path("token").asText())
+                        .header("Authorization", "Bearer " + TOKEN)
                         .timeout(Duration.ofSeconds(20))
                         .build();
-        assertThat(statusOf(request)).isEqualTo(200);
+        var credential =
+                new Accounts.Credential(
+                        "old",
+                        new SecretHash(Secrets.hashToHex(TOKEN)),
+                        Instant.now().plus(Duration.ofDays(1)));
+        LabAging.change(
+                lab,
+                appending(
+                        new AccessEvent.TokenIssued(
+                                Instant.now(),
+                                credential,
+                                new Permissions(Role.ADMIN, List.of()))));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> statusOf(request) == 200 && lab.get(READY).isPresent());
         Files.writeString(new TwoBuilds(lab).updateMarker(node), "");
 
         LabAging.change(
                 lab,
                 LabAging.backups(500),
-                journal ->
-                        journal.append(
-                                Singletons.ACCOUNTS.persistenceId(),
-                                List.of(new AccessEvent.TokenRemoved(Instant.now(), "old"))));
+                appending(new AccessEvent.TokenRemoved(Instant.now(), "old")));
 
         var statuses = new HashSet<Integer>();
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> {
                     statuses.add(statusOf(request));
-                    return statuses.contains(401) && lab.get("/api/v1/health/ready").isPresent();
+                    return statuses.contains(401) && lab.get(READY).isPresent();
                 });
         assertThat(statuses).containsExactlyInAnyOrder(503, 401);
+    }
+
+    private static LabAging.Change appending(AccessEvent event) {
+        return journal -> journal.append(Singletons.ACCOUNTS.persistenceId(), List.of(event));
     }
 
     private static int statusOf(HttpRequest request) {

@@ -59,7 +59,12 @@ public final class LabAging {
      * Cuts the power, gives every node the changed log as a snapshot, and starts the nodes again.
      */
     public static void change(Lab lab, Change... changes) throws IOException {
-        var leader = lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
+        // A cluster with accounts does not name its leader, so it must have only one node.
+        var leader =
+                lab.get("/api/v1/health/ready")
+                        .orElseThrow()
+                        .path("journalLeader")
+                        .asText(lab.nodes().getFirst());
         lab.nodes().forEach(lab::cutPower);
         var source =
                 Files.move(

@@ -1,5 +1,6 @@
 package dev.belay.explore;
 
+import dev.belay.cluster.JournalFeed;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
@@ -48,6 +49,9 @@ final class JournalModel {
 
     /** If not null, this set collects every state transition. */
     @Nullable Set<String> transitions;
+
+    /** If not null, this list collects every event. */
+    @Nullable List<JournalFeed.Entry> entries;
 
     JournalModel(WorldConfig config) {
         this.config = config;
@@ -231,6 +235,14 @@ final class JournalModel {
             }
         }
         int i = entityId.index();
+        if (entries != null) {
+            var id =
+                    entityId.isVm()
+                            ? "vm|" + config.vms().get(i)
+                            : "server|" + config.servers().get(i);
+            entries.add(
+                    new JournalFeed.Entry(entries.size() + 1, id, sequenceNr(entityId) + 1, event));
+        }
         if (entityId.isVm()) {
             var previous = vms[i];
             var previousEpoch = epoch(previous);

@@ -1,9 +1,11 @@
 package dev.belay.explore;
 
+import dev.belay.cluster.JournalFeed;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.EntityRuntime.AppendOutcome;
 import dev.belay.explore.Step.Verb;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +46,13 @@ final class RandomWalk {
         faultRarity = 1 << random.nextInt(6);
         pairSteps = new RandomPairSteps(world, random, faultRarity);
         copySteps = new RandomCopySteps(world, stepper, random);
+    }
+
+    /** Returns a list that collects the events of the run. */
+    List<JournalFeed.Entry> recordEvents() {
+        var entries = new ArrayList<JournalFeed.Entry>();
+        world.journal.entries = entries;
+        return entries;
     }
 
     int stepCount() {

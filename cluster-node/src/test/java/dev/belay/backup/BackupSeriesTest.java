@@ -188,4 +188,38 @@ class BackupSeriesTest {
         assertThat(backups.saveAndPrune("new", restoredContext, 1).removed())
                 .containsExactly("old");
     }
+
+    @Test
+    void backupReadsNothingOfOtherVmsTwice() throws IOException {
+        for (int i = 0; i < 3; i++) {
+            backups.saveAndPrune("warm-up", CONTEXT, 2);
+        }
+        long readsAlone = readsOfNextBackup();
+        var manifest =
+                Files.readString(
+                        targetDirectory
+                                .resolve(backups.backupNames().getLast())
+                                .resolve(BackupDirectory.MANIFEST_FILE));
+        for (int i = 0; i < 300; i++) {
+            var other = Files.createDirectory(targetDirectory.resolve("db-" + i));
+            Files.writeString(other.resolve(BackupDirectory.MANIFEST_FILE), manifest);
+            TestBackups.editManifest(other, json -> json.put("vm", "db"));
+        }
+
+        assertThat(readsOfNextBackup()).isGreaterThan(readsAlone + 250);
+        assertThat(readsOfNextBackup()).isLessThan(readsAlone + 50);
+    }
+
+    private long readsOfNextBackup() throws IOException {
+        long before = readCount();
+        backups.saveAndPrune("next", CONTEXT, 2);
+        return readCount() - before;
+    }
+
+    private static long readCount() throws IOException {
+        return Files.readAllLines(Path.of("/proc/thread-self/io")).stream()
+                .filter(line -> line.startsWith("syscr: "))
+                .mapToLong(line -> Long.parseLong(line.substring("syscr: ".length())))
+                .sum();
+    }
 }

@@ -116,7 +116,7 @@ public final class KryoNames implements KryoTypes.Registry {
     public void persisted(int id, String manifest, Class<?> type) {
         nested(id, type);
         typesByManifest.put(manifest + " stored", type);
-        if (!manifest.contains(".state.")) {
+        if (!manifest.contains(".state.") && !manifest.startsWith("checkpoint.")) {
             eventTypesByManifest.put(manifest, type);
         }
     }

@@ -76,8 +76,26 @@ class BackupJobsTest {
         assertThat(fresh.nextAttemptAt(BACKUP, START)).contains(START);
         assertThat(saved.nextAttemptAt(BACKUP, START)).contains(START.plus(Duration.ofHours(1)));
         assertThat(saved.rescheduled(JOB, START).nextAttemptAt(BACKUP, START)).contains(START);
-        assertThat(saved.problem(BACKUP, START.plus(Duration.ofHours(12)))).isEmpty();
-        assertThat(saved.problem(BACKUP, START.plus(Duration.ofHours(14)))).isPresent();
+    }
+
+    @Test
+    void jobIsProblemAfterTwoMissedRunsOrTwelveHours() {
+        var success = attempt(BACKUP, Optional.of("/backup/web-1"));
+        var hourly = JobResults.of(JOB, START).with(success);
+        var daily =
+                JobResults.of(
+                                new ScheduledJob(
+                                        "all", "nas", Optional.empty(), 24, 30, 2, RETENTION),
+                                START)
+                        .with(success);
+
+        assertThat(hourly.problem(BACKUP, START.plus(Duration.ofMinutes(179)))).isEmpty();
+        assertThat(hourly.problem(BACKUP, START.plus(Duration.ofMinutes(181))))
+                .get()
+                .asString()
+                .contains("missed two runs");
+        assertThat(daily.problem(BACKUP, START.plus(Duration.ofHours(35)))).isEmpty();
+        assertThat(daily.problem(BACKUP, START.plus(Duration.ofHours(37)))).isPresent();
     }
 
     @Test

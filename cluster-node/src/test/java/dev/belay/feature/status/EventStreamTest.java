@@ -75,6 +75,19 @@ class EventStreamTest {
     }
 
     @Test
+    void streamReportsExpiredEventsAndContinuesThroughArchive() throws Exception {
+        appendEvents(300);
+        node.cluster.feed.expiredTo = 100;
+        node.cluster.feed.trimmedTo = 250;
+        try (var client = new SseClient("/api/v1/events/stream?from=1", "")) {
+            client.awaitTotalEvents(201);
+
+            assertThat(client.eventIds)
+                    .isEqualTo(LongStream.rangeClosed(100, 300).boxed().toList());
+        }
+    }
+
+    @Test
     void filtersEventsByVmName() throws Exception {
         appendEvents(2);
         node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START_TIME));

@@ -1,0 +1,80 @@
+package dev.belay.feature.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.cli.TestCli;
+import dev.belay.decision.status.LogSize;
+import dev.belay.http.FakeCluster;
+import dev.belay.http.TestNode;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Checks what clients see of a cluster log that is trimmed. */
+class TrimmedHistoryTest {
+    private final TestNode node = new TestNode();
+    private final TestCli cli = new TestCli(node);
+    private final FakeCluster.FakeFeed feed = node.cluster.feed;
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    @BeforeEach
+    void createHistory() {
+        node.cluster.storesAuditRecords = true;
+        node.createVm("web");
+        node.createVm("db");
+        cli.output("vm change web --memory 256M");
+        cli.output("vm stop db --kill");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"events", "events db", "events --from 4", "activity"})
+    void outputIsTheSameWhereverLogIsTrimmed(String command) {
+        var expected = cli.output(command);
+        assertThat(expected).contains("db");
+
+        for (long offset = 1; offset <= feed.newestOffset(); offset++) {
+            feed.trimmedTo = offset;
+            assertThat(cli.output(command)).as("trimmed to %d", offset).isEqualTo(expected);
+        }
+    }
+
+    @Test
+    void expiredEventsAreReportedDespiteFilter() {
+        feed.trimmedTo = 5;
+        feed.expiredTo = 3;
+
+        assertThat(cli.output("events db").lines().findFirst())
+                .get()
+                .asString()
+                .contains("EventsMissing", "from", "1", "to", "3");
+        assertThat(cli.output("events db --from 4")).doesNotContain("EventsMissing");
+    }
+
+    @Test
+    void activityLogStartsFromCheckpoint() {
+        feed.trimmedTo = feed.newestOffset();
+        feed.expiredTo = feed.trimmedTo;
+
+        cli.output("vm start db");
+
+        assertThat(cli.output("activity"))
+                .contains("Create web", "memoryMiB from 128 to 256", "Start db");
+    }
+
+    @Test
+    void statusAndMetricsShowSize() {
+        node.cluster.logSize = Optional.of(new LogSize(1234, 3 << 20, 70 << 20, 1L << 40));
+
+        cli.run("status");
+        assertThat(cli.out()).contains("1234 events in 3 MiB, and 70 MiB in the archive");
+        assertThat(node.get("/metrics").raw().body())
+                .contains("belay_journal_events 1234", "belay_journal_bytes 3145728");
+    }
+}
