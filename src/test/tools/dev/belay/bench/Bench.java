@@ -16,6 +16,7 @@ import picocli.CommandLine.Spec;
         subcommands = {
             FailoverBench.class,
             AgeBench.class,
+            LeakBench.class,
             CostBench.class,
             DiskBench.class,
             ImportBench.class,

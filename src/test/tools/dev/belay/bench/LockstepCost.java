@@ -38,7 +38,7 @@ final class LockstepCost {
         }
 
         /** Returns settings that pin the interval by making its minimum and maximum equal. */
-        private String settings() {
+        String settings() {
             return fixedLength
                     .map(length ->
                             """

@@ -51,7 +51,11 @@ final class LockstepTestbed implements AutoCloseable {
      * address.
      */
     static LockstepTestbed startWithCustomVm(Function<Lab, String> createVm) {
-        var lab = Lab.up(RestartTestbed.options());
+        return startWithCustomVm(RestartTestbed.options(), createVm);
+    }
+
+    static LockstepTestbed startWithCustomVm(LabOptions options, Function<Lab, String> createVm) {
+        var lab = Lab.up(options);
         try {
             return new LockstepTestbed(lab, createVm.apply(lab));
         } catch (RuntimeException e) {

@@ -37,8 +37,7 @@ final class RestartTestbed implements AutoCloseable {
      * after-silence} lets a fence agent power off an unresponsive server before that server's lease
      * expires.
      */
-    private static final String SETTINGS =
-            "belay { calm.cool-down = 1s, fencing.after-silence = 1s }";
+    static final String SETTINGS = "belay { calm.cool-down = 1s, fencing.after-silence = 1s }";
 
     private final Lab lab;
     private final LabOptions.ProgressListener progress;
