@@ -15,15 +15,27 @@ import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.task.SavedActivity;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.feature.activity.ActivityProjection;
 import dev.belay.feature.history.LogKeeper;
 import dev.belay.feature.status.EventView;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
 import dev.belay.model.JournalEvent;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.CloudInit;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.node.Projections;
 import dev.belay.persistence.raft.OfflineJournal;
 import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.history.EntityStates;
+import dev.belay.persistence.raft.history.JournalAccess;
+import dev.belay.persistence.raft.history.JournalCopy;
 import dev.belay.persistence.raft.history.LogHistory;
 import dev.belay.persistence.raft.history.TrimPolicy;
+import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
 import dev.belay.persistence.raft.voter.RatisConfig;
 import java.io.IOException;
@@ -37,6 +49,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -203,6 +216,91 @@ class CheckpointTest {
     }
 
     @Test
+    void cloudInitDataOfDeletedVmIsNeitherArchivedNorCheckpointed() throws IOException {
+        open(directory);
+        var cloudInit =
+                new CloudInit(
+                        Optional.empty(),
+                        List.of(),
+                        Optional.of("#!/bin/sh\nlogin hunter2"),
+                        Optional.empty());
+        var spec = VmSpec.of(new VmName("web"), 64).withCloudInit(Optional.of(cloudInit));
+        journal.append(
+                "vm|web",
+                List.of(
+                        new VmEvent.VmCreated(START, spec, DesiredState.STOPPED),
+                        new VmEvent.VmDeleted(START, Epoch.NONE)));
+
+        trimAll(new TrimPolicy(1, Duration.ofDays(1), Duration.ofDays(400), 1 << 30), START);
+
+        assertThat(archivedLines().toString()).contains("userData").doesNotContain("hunter2");
+        assertThat(history.entities().stateOf("vm|web").toString()).doesNotContain("hunter2");
+        Projections.ALL
+                .keySet()
+                .forEach(name ->
+                        assertThat(history.checkpoints().load(name, 2).orElseThrow().toString())
+                                .contains("web")
+                                .doesNotContain("hunter2"));
+    }
+
+    @Test
+    void clockThatIsBrieflyAheadExpiresNothing() throws IOException {
+        var policy = new TrimPolicy(10, Duration.ofDays(1), Duration.ofDays(400), 1 << 30);
+        open(directory);
+        addHours(0, 2);
+        trimAll(policy, START);
+
+        addHours(20_000, 1);
+        poll(policy, START.plus(Duration.ofHours(20_001)));
+
+        assertThat(log.archive().files().getFirst().first()).isEqualTo(1);
+    }
+
+    @Test
+    void damagedEntitySnapshotIsRepairedFromAnotherVoter() throws IOException {
+        open(directory);
+        addHours(0, 2);
+        trimAll(POLICY, START);
+        var own = history.journal();
+        var expected = history.entities().stateOf("vm|aged0");
+        var intact = own.snapshot("vm|aged0", Long.MAX_VALUE).orElseThrow();
+        log.apply(new Command.SaveSnapshot("vm|aged0", intact.sequenceNr(), 0, new byte[3]));
+        var withPeer =
+                new JournalAccess() {
+                    @Override
+                    public JournalReply query(Query query) {
+                        return own.query(query);
+                    }
+
+                    @Override
+                    public void submit(Command command) {
+                        own.submit(command);
+                    }
+
+                    @Override
+                    public List<JournalCopy> otherCopies() {
+                        return List.of(_ -> intact);
+                    }
+
+                    @Override
+                    public Optional<ArchiveDirectory> archive() {
+                        return own.archive();
+                    }
+                };
+        var reports = new ArrayList<String>();
+
+        var state =
+                new EntityStates(withPeer, history.entities().serialization(), reports::add)
+                        .stateOf("vm|aged0");
+
+        assertThat(state).isEqualTo(expected);
+        assertThat(reports).singleElement().asString().contains("vm|aged0 is damaged");
+        assertThat(history.entities().stateOf("vm|aged0"))
+                .as("without the other voter")
+                .isEqualTo(expected);
+    }
+
+    @Test
     void scheduledBackupsDoNotDisplaceActions() throws IOException {
         open(directory);
         addHours(0, 400);
@@ -238,6 +336,12 @@ class CheckpointTest {
                 .isInstanceOf(JournalFeed.TrimmedException.class);
         assertThatThrownBy(() -> history.events().forEach(1, 1, _ -> {}))
                 .isInstanceOf(JournalFeed.TrimmedException.class);
+        addHours(2, 1);
+        poll(POLICY, START);
+        addHours(3, 1);
+        var keeper = new LogKeeper(history, POLICY, Projections.ALL, () -> true, Duration.ZERO);
+        IntStream.range(0, 3).forEach(_ -> keeper.poll(START));
+        assertThat(keeper.problem()).isPresent();
     }
 
     @ParameterizedTest

@@ -108,6 +108,8 @@ public final class BackupHistory {
             owners.apply(spec, event);
             if (event instanceof VmEvent.VmReverted) {
                 reverts.record(previous.vm(), spec);
+            } else if (event instanceof VmEvent.VmDeleted) {
+                reverts.forget(spec.name());
             }
         }
     }

@@ -8,6 +8,7 @@ import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.CloudNetwork;
 import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -49,7 +50,7 @@ public final class BackupOwners {
 
         VmRecord(String id, VmSpec spec) {
             this.id = id;
-            this.spec = spec;
+            this.spec = withoutSecrets(spec);
         }
     }
 
@@ -89,7 +90,7 @@ public final class BackupOwners {
      */
     synchronized void apply(VmSpec spec, VmEvent event) {
         var vm = vmsNamed(spec.name()).getLast();
-        vm.spec = spec;
+        vm.spec = withoutSecrets(spec);
         if (event instanceof VmEvent.VmDeleted deleted) {
             vm.deletion = Optional.of(deleted);
         } else if (event instanceof VmEvent.DisksInherited(_, var disks, var renamedFrom)
@@ -259,6 +260,11 @@ public final class BackupOwners {
             }
         }
         return records;
+    }
+
+    /** A deleted VM's record stays for good, and cloud-init data may hold passwords. */
+    private static VmSpec withoutSecrets(VmSpec spec) {
+        return spec.withCloudInit(Optional.empty()).withCloudNetwork(CloudNetwork.NONE);
     }
 
     synchronized void restore(List<Object> records) {

@@ -139,7 +139,7 @@ final class Features {
         addAndStartAfterCatchUp(BackupFeature.of(node));
         addAndStartAfterCatchUp(ShutdownFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
-        addAndStart(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
+        addAndStartAfterCatchUp(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
         var endpoint =
                 node.settings()
                         .savedMembers()

@@ -77,7 +77,8 @@ final class NodeGuardian {
     /**
      * Creates the guardian.
      *
-     * @param caughtUp completes once the model is current. No entity starts here before that.
+     * @param caughtUp completes once the model is current. No VM or server entity starts here
+     *     before that.
      * @param actorsStarted is completed once the actors have been spawned
      */
     static Behavior<Message> create(

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -60,7 +61,18 @@ final class StartupProgress implements AutoCloseable {
         try {
             long targetOffset = fetchLatestOffset();
             hasQuorumReadFailed = false;
+            var probe = CompletableFuture.completedFuture(false);
+            var nextProbeAt = TimeMark.after(RETRY_INTERVAL);
             while (!hasReadUpTo.test(targetOffset)) {
+                // The quorum may be lost before this node has received everything.
+                if (probe.isDone() && nextProbeAt.hasPassed()) {
+                    nextProbeAt = TimeMark.after(RETRY_INTERVAL);
+                    probe =
+                            latestOffsetReader
+                                    .get()
+                                    .handle((_, failure) -> hasQuorumReadFailed = failure != null)
+                                    .toCompletableFuture();
+                }
                 Thread.sleep(POLL_INTERVAL);
             }
             caughtUp.complete(null);
@@ -95,8 +107,8 @@ final class StartupProgress implements AutoCloseable {
 
     /**
      * Returns whether this node is about to learn newer state (safety rule 51). Without a quorum,
-     * its own copy of the log is the best that it can know, and operators must still be able to log
-     * in.
+     * its own copy of the log is the best that it can know, and operators must still be able to use
+     * their tokens and sessions.
      */
     boolean isCatchingUp() {
         boolean knowsAllThatItCan =

@@ -22,6 +22,7 @@ import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.apache.pekko.persistence.typed.PersistenceId;
 
@@ -43,7 +44,12 @@ final class RecoveredState {
     RecoveredState(OfflineJournal journal) {
         this.journal = journal;
         var history = journal.history();
+        var singletons =
+                Set.of(Singletons.MEMBERS.persistenceId(), Singletons.SHUTDOWN.persistenceId());
         for (var id : history.entities().persistenceIds()) {
+            if (id.startsWith("cluster|") && !singletons.contains(id)) {
+                continue; // Damage there must not prevent a recovery.
+            }
             switch (history.entities().stateOf(id)) {
                 case VmState vm -> vms.put(id, vm);
                 case ServerState server -> servers.put(id, server);

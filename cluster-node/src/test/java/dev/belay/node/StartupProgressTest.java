@@ -46,6 +46,25 @@ class StartupProgressTest {
     }
 
     @Test
+    void trustsOwnLogIfQuorumIsLostHalfway() {
+        var reads = new AtomicLong();
+        try (var progress =
+                new StartupProgress(
+                        () ->
+                                reads.getAndIncrement() == 0
+                                        ? CompletableFuture.completedStage(7L)
+                                        : latestOffset,
+                        () -> false,
+                        () -> OptionalLong.of(3),
+                        offset -> offset <= 3)) {
+            progress.start(() -> true);
+
+            await().atMost(Duration.ofSeconds(60)).until(() -> !progress.isCatchingUp());
+            assertThat(progress.isCaughtUp()).isFalse();
+        }
+    }
+
+    @Test
     void becomesReadyAfterCatchingUpWithClusterLog() {
         try (var progress = createProgress()) {
             progress.start(() -> true);

@@ -11,6 +11,7 @@ import dev.belay.feature.NodeContext;
 import dev.belay.http.HandlerGroup;
 import dev.belay.os.Await;
 import dev.belay.os.PeriodicTask;
+import dev.belay.os.TimeMark;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.persistence.raft.history.LogHistory;
 import dev.belay.persistence.raft.history.TrimPolicy;
@@ -34,11 +35,14 @@ public final class HistoryFeature {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
     private static final Duration REST_BETWEEN_BATCHES = Duration.ofMillis(100);
 
+    private static final Duration MAX_SCRUB_TIME = Duration.ofMinutes(10);
+
     private final NodeContext node;
     private final LogHistory history;
     private final LogFiles files;
     private final Optional<LogKeeper> keeper;
     private volatile Optional<LogSize> size = Optional.empty();
+    private volatile TimeMark lastScrubbedAt = TimeMark.now();
     private long lastTrimmedTo = Long.MAX_VALUE;
 
     /**
@@ -118,6 +122,9 @@ public final class HistoryFeature {
     }
 
     private void measure() {
+        if (!node.journal().isScrubDue()) {
+            lastScrubbedAt = TimeMark.now();
+        }
         if (keeper.isPresent()
                 && !node.journal().isAwaitingPromotion()
                 && node.isStartupReplayDone().getAsBoolean()) {
@@ -140,6 +147,11 @@ public final class HistoryFeature {
                         history.recentDamage()
                                 .map(damage -> ClusterLogConcerns.damage(self, damage)),
                         keeper.flatMap(LogKeeper::problem)
+                                .or(() ->
+                                        Optional.of(
+                                                        "the trimmed events could not be erased from its files")
+                                                .filter(_ ->
+                                                        lastScrubbedAt.isOlderThan(MAX_SCRUB_TIME)))
                                 .map(reason -> ClusterLogConcerns.notTrimmed(self, reason)))
                 .flatMap(Optional::stream)
                 .toList();

@@ -30,12 +30,15 @@ public final class LogKeeper {
     /** A failed attempt may have read the whole log. */
     private static final Duration RETRY_DELAY = Duration.ofMinutes(10);
 
+    private static final int MAX_REFUSALS = 3;
+
     private final ArchiveWriter archive;
     private final LogTrimmer trimmer;
     private final BooleanSupplier isLeader;
     private final Duration rest;
     private TimeMark nextAttemptAt = TimeMark.now();
     private TimeMark nextRepairAt = TimeMark.now();
+    private int refusalCount;
     private volatile Optional<String> problem = Optional.empty();
 
     /**
@@ -75,9 +78,17 @@ public final class LogKeeper {
                 archive.repair(now);
             }
             problem = Optional.empty();
-        } catch (JournalException | JournalFeed.TrimmedException e) {
-            LOG.debug("trimming was interrupted by a change of the leader: {}", e.toString());
+            refusalCount = 0;
+        } catch (JournalException.Unavailable | JournalException.OutcomeUnknown e) {
+            LOG.debug("trimming was interrupted by an election: {}", e.toString());
         } catch (Exception e) { // Pekko's serialization throws checked exceptions undeclared.
+            boolean isRefusal =
+                    e instanceof JournalException || e instanceof JournalFeed.TrimmedException;
+            if (isRefusal && ++refusalCount < MAX_REFUSALS) {
+                LOG.debug("another leader may have trimmed meanwhile: {}", e.toString());
+                return;
+            }
+
             LOG.error("cannot trim or archive the cluster log", e);
             problem = Optional.of(e.toString());
             nextAttemptAt = TimeMark.after(RETRY_DELAY);

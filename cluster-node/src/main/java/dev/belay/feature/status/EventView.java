@@ -7,6 +7,7 @@ import dev.belay.http.Json;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.WireNames;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -41,7 +42,14 @@ public record EventView(
 
     /** Returns an event's line in the archive. Like the API, it shows no secret. */
     public static String toLine(Entry entry) {
-        return Json.serialize(of(entry));
+        var view = of(entry);
+        // These are not secrets to the API, but often hold some, which must not outlive their VM.
+        for (var field : List.of("userData", "networkConfig")) {
+            view.event().findParents(field).stream()
+                    .filter(parent -> parent.path(field).isTextual())
+                    .forEach(parent -> ((ObjectNode) parent).put(field, "(not archived)"));
+        }
+        return Json.serialize(view);
     }
 
     static Optional<Instant> timestampOf(Object event) {

@@ -74,7 +74,7 @@ class TrimmedHistoryTest {
 
         cli.run("status");
         assertThat(cli.out()).contains("1234 events in 3 MiB, and 70 MiB in the archive");
-        assertThat(node.get("/metrics").raw().body())
+        assertThat(node.get("/api/v1/metrics").raw().body())
                 .contains("belay_journal_events 1234", "belay_journal_bytes 3145728");
     }
 }

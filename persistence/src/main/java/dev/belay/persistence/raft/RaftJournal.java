@@ -877,4 +877,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             }
         });
     }
+
+    /** Returns whether trimmed events have yet to be erased from this node's disk. */
+    public boolean isScrubDue() {
+        return activeLocalVoter().filter(VoterPeer::isScrubDue).isPresent();
+    }
 }

@@ -5,6 +5,7 @@ import dev.belay.persistence.raft.codec.SnapshotRange;
 import dev.belay.persistence.raft.store.JournalReply;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.apache.pekko.persistence.SelectedSnapshot;
 import org.apache.pekko.persistence.SnapshotMetadata;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
@@ -19,7 +20,8 @@ import scala.jdk.javaapi.FutureConverters;
  * The Pekko Persistence snapshot store for the {@link RaftJournal}. Snapshots are limited to 4 MiB.
  */
 public final class RaftSnapshotStore extends SnapshotStore {
-    private final RaftJournal journal = JournalExtension.get(context().system()).journal();
+    private final JournalExtension extension = JournalExtension.get(context().system());
+    private final RaftJournal journal = extension.journal();
     private final Serialization serialization = SerializationExtension.get(context().system());
 
     @Override
@@ -27,22 +29,37 @@ public final class RaftSnapshotStore extends SnapshotStore {
             String persistenceId, SnapshotSelectionCriteria criteria) {
         return FutureConverters.asScala(
                 journal.loadSnapshot(persistenceId, toRange(criteria))
-                        .thenApply(reply ->
+                        .thenCompose(reply ->
                                 switch (reply) {
-                                    case JournalReply.NoSnapshot() -> Optional.empty();
+                                    case JournalReply.NoSnapshot() ->
+                                            CompletableFuture.completedStage(
+                                                    Optional.<SelectedSnapshot>empty());
                                     case JournalReply.Snapshot storedSnapshot ->
-                                            Optional.of(deserialize(persistenceId, storedSnapshot));
+                                            deserialize(persistenceId, storedSnapshot)
+                                                    .thenApply(Optional::of);
                                     default -> throw RaftJournal.toException(reply);
                                 }));
     }
 
-    private SelectedSnapshot deserialize(
-            String persistenceId, JournalReply.Snapshot storedSnapshot) {
-        var wrapper = serialization.deserialize(storedSnapshot.bytes(), Snapshot.class).get();
-        return SelectedSnapshot.create(
-                new SnapshotMetadata(
-                        persistenceId, storedSnapshot.sequenceNr(), storedSnapshot.timestamp()),
-                wrapper.data());
+    /** Once the events are trimmed, only another voter can replace a damaged snapshot. */
+    private CompletionStage<SelectedSnapshot> deserialize(
+            String persistenceId, JournalReply.Snapshot stored) {
+        var metadata = new SnapshotMetadata(persistenceId, stored.sequenceNr(), stored.timestamp());
+        var wrapper = serialization.deserialize(stored.bytes(), Snapshot.class);
+        if (wrapper.isSuccess()) {
+            return CompletableFuture.completedStage(
+                    SelectedSnapshot.create(metadata, wrapper.get().data()));
+        }
+        return CompletableFuture.supplyAsync(
+                () ->
+                        SelectedSnapshot.create(
+                                metadata,
+                                extension
+                                        .history()
+                                        .entities()
+                                        .readOrRepair(persistenceId, stored.sequenceNr())
+                                        .orElseGet(wrapper::get)),
+                Thread::startVirtualThread);
     }
 
     @Override

@@ -48,7 +48,7 @@ public final class ArchiveWriter {
         if (header.isEmpty()) {
             return 0;
         }
-        long expiredBefore = policy.expiredBefore(now, header.get().lastEventAt());
+        long expiredBefore = policy.expiredBefore(now, history.checkpoints().headers());
         boolean hasWritten = false;
         for (var gap : gaps(history.journal().extent().trimmedTo() + 1, header.get().offset())) {
             for (long first = gap.first(); first <= gap.last(); first += FILE_EVENTS) {
@@ -140,7 +140,7 @@ public final class ArchiveWriter {
                 });
         var header = history.checkpoints().headers().stream().findFirst();
         if (header.isPresent()) {
-            long expiredBefore = policy.expiredBefore(now, header.get().lastEventAt());
+            long expiredBefore = policy.expiredBefore(now, history.checkpoints().headers());
             for (var gap : gaps(1, history.journal().extent().trimmedTo())) {
                 fetch(gap, expiredBefore);
             }

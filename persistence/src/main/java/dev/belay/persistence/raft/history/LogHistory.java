@@ -46,7 +46,10 @@ public final class LogHistory {
         }
     }
 
-    /** Describes the damaged checkpoint or archive file that this node has met within a day. */
+    /**
+     * Describes the damaged checkpoint, snapshot or archive file that this node has met within a
+     * day.
+     */
     public Optional<String> recentDamage() {
         return lastDamage
                 .filter(damage -> !damage.foundAt().isOlderThan(DAMAGE_DISPLAY_TIME))
@@ -70,7 +73,7 @@ public final class LogHistory {
     }
 
     public EntityStates entities() {
-        return new EntityStates(journal, serialization);
+        return new EntityStates(journal, serialization, this::onDamage);
     }
 
     /** Returns the time of the newest event, even if it is trimmed. */

@@ -3,8 +3,9 @@ package dev.belay.persistence.raft.history;
 import dev.belay.persistence.raft.store.JournalReply;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.BinaryOperator;
 import java.util.function.Supplier;
 
 /**
@@ -48,8 +49,15 @@ public record TrimPolicy(
                 || age.compareTo(checkpointAge) >= 0;
     }
 
-    /** Returns the epoch second before which events expire. One wrong clock cannot advance it. */
-    long expiredBefore(Instant now, Instant lastEventAt) {
-        return Collections.min(List.of(now, lastEventAt)).minus(archiveRetention).getEpochSecond();
+    /**
+     * Returns the epoch second before which events expire. A clock that is briefly ahead does not
+     * advance it.
+     */
+    long expiredBefore(Instant now, List<CheckpointHeader> headers) {
+        var earliest =
+                headers.stream()
+                        .map(CheckpointHeader::lastEventAt)
+                        .reduce(now, BinaryOperator.minBy(Comparator.naturalOrder()));
+        return earliest.minus(archiveRetention).getEpochSecond();
     }
 }

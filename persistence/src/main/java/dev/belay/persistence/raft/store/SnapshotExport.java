@@ -43,8 +43,9 @@ public final class SnapshotExport implements AutoCloseable {
         this.onCorruption = onCorruption;
     }
 
+    /** A finished snapshot must be registered first, because a scrub belongs to one snapshot. */
     public synchronized boolean canStart() {
-        return !running && nextAttemptAt.hasPassed();
+        return !running && finishedSnapshot == null && nextAttemptAt.hasPassed();
     }
 
     /**

@@ -318,6 +318,10 @@ public final class VoterPeer implements AutoCloseable {
         }
     }
 
+    public boolean isScrubDue() {
+        return stateMachine.needsScrub();
+    }
+
     /** Returns whether the store holds every entry that this voter knows to be committed. */
     public boolean hasAppliedOwnLog() {
         try {
