@@ -54,7 +54,7 @@ class AgedClusterTest {
         lab.awaitReady(ClusterDriver.TIMEOUT);
         lab.servers().forEach(server -> cluster.postServerAction(server, "/activate"));
         var vm = MirroredVmDriver.create(cluster, "web");
-        var firstPage = get(WITNESS, "/events?from=1&max=1000").path("events");
+
         var initialEvents = eventTypesOf("web");
 
         vm.assertUninterrupted(() -> {
@@ -73,6 +73,7 @@ class AgedClusterTest {
         });
         vm.awaitMirrored();
         assertThat(lab.nodes()).allSatisfy(node -> assertThat(filesWithSecret(node)).isNotEmpty());
+        var firstPage = get(WITNESS, "/events?from=1&max=1000").path("events");
         var activity = awaitActivity(WITNESS);
         var events = eventTypesOf("web");
 
