@@ -84,16 +84,19 @@ final class EventResource extends AllDirectives implements Resource {
                                 query.flag("latest", false)
                                         ? Math.max(1, feed.newestOffset() - pageSize + 1)
                                         : 1);
-        // Skip pages without a match here, where that costs no request each.
+        // Search for a time here, where a page without a match costs no request.
+        var since = since(query);
         var history = new EventHistory(feed);
         var deadline = TimeMark.after(MAX_SEARCH_TIME);
         for (long offset = from; ; ) {
             int count = offset == from ? pageSize : MAX_PAGE_SIZE;
             var batch =
-                    HandlerGroup.await(
-                            history.read(offset, count, since(query)), limits.requestTimeout());
+                    HandlerGroup.await(history.read(offset, count, since), limits.requestTimeout());
             var matches = batch.items().stream().filter(filter).limit(pageSize).toList();
-            if (!matches.isEmpty() || batch.next() == offset || deadline.hasPassed()) {
+            if (since.isEmpty()
+                    || !matches.isEmpty()
+                    || batch.next() == offset
+                    || deadline.hasPassed()) {
                 long next =
                         matches.size() == pageSize ? matches.getLast().offset() + 1 : batch.next();
                 return Responses.json(
