@@ -93,7 +93,9 @@ class AgedClusterTest {
             assertThat(get(node, "/events?from=1&max=1000").path("events")).isEqualTo(firstPage);
         }
         var since = Instant.now().minus(Duration.ofHours(HOURS / 2));
-        var middle = get(WITNESS, "/events?max=1&since=" + since).at("/events/0/at").asText();
+        // The lab's own first events are from today, and precede the aged ones.
+        var middle =
+                get(WITNESS, "/events?from=1000&max=1&since=" + since).at("/events/0/at").asText();
         assertThat(Instant.parse(middle)).isBetween(since, since.plus(Duration.ofHours(1)));
         vm.assertFailsOver(() -> lab.cutPower(cluster.serverOf("web")));
     }

@@ -33,7 +33,7 @@ final class BackupIndex {
     private final Map<String, Summary> byName = new ConcurrentHashMap<>();
 
     /**
-     * What a manifest said when it was first read.
+     * What a manifest contained when it was first read.
      *
      * @param series identifies the cluster, VM and series; empty if the backup is not numbered
      */
