@@ -1163,7 +1163,7 @@ paths:
       x-role: viewer
       summary: 'Get cluster health, with one problem and remedy per root cause'
       responses:
-        '200': {description: This node's view. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/NodeStatus'}}}}
+        '200': {description: This node's view. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/Status'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -3327,13 +3327,10 @@ components:
         scope: {type: string, description: A summary of the VMs and servers covered}
         act: {type: boolean, description: Whether an administrator needs to act}
         concerns: {type: array, items: {$ref: '#/components/schemas/Concern'}, description: 'Problems, most urgent first'}
-    NodeStatus:
-      allOf:
-        - {$ref: '#/components/schemas/Status'}
-        - {type: object, properties: {log: {$ref: '#/components/schemas/LogSize'}}}
+        log: {$ref: '#/components/schemas/LogSize'}
     LogSize:
       type: object
-      description: 'The size of the cluster log on this node. Only a voter that has caught up reports it'
+      description: 'The size of the cluster log on this node. Only in listConcerns, and only on a voter that has caught up'
       required: [events, bytes, archiveBytes, freeBytes]
       properties:
         events: {type: integer, format: int64, description: The events that are not trimmed}

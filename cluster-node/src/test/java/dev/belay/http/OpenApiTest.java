@@ -213,6 +213,8 @@ class OpenApiTest {
         // device's record.
         assertThat(propertyNames(schemaName))
                 .filteredOn(field -> !field.equals("slot"))
+                // Each node adds the size of its own log to the cluster's status.
+                .filteredOn(field -> !(type == HealthSummary.class && field.equals("log")))
                 .containsExactlyElementsOf(fields);
         assertThat(textValues(schema(schemaName).path("required")))
                 .containsExactlyElementsOf(
