@@ -37,7 +37,6 @@ import dev.belay.persistence.raft.history.TrimPolicy;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
-import dev.belay.persistence.raft.voter.RatisConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,8 +65,13 @@ class CheckpointTest {
 
     @TempDir Path directory;
 
+    @SuppressWarnings("NullAway.Init")
     private RaftLogCopy log;
+
+    @SuppressWarnings("NullAway.Init")
     private OfflineJournal journal;
+
+    @SuppressWarnings("NullAway.Init")
     private LogHistory history;
 
     private void open(Path journalDirectory) throws IOException {
@@ -88,8 +92,7 @@ class CheckpointTest {
         try (var groups = Files.list(directory.resolve("bravo/data/journal/raft"))) {
             // The first release has another group ID.
             var group = groups.findFirst().orElseThrow();
-            Files.move(
-                    group, group.resolveSibling(RatisConfig.DEFAULT_GROUP_ID.getUuid().toString()));
+            Files.move(group, group.resolveSibling("be1a9000-0000-4000-8000-000000000002"));
         }
         open(directory.resolve("bravo/data/journal"));
     }
@@ -317,7 +320,10 @@ class CheckpointTest {
         assertThat(activities.get(true))
                 .hasSize(1000)
                 .allMatch(listed -> listed.activity().text().startsWith("Back up"));
-        assertThat(activities.get(false).getFirst().activity().at()).isEqualTo(START);
+        assertThat(activities.get(false))
+                .first()
+                .extracting(listed -> listed.activity().at())
+                .isEqualTo(START);
     }
 
     @Test

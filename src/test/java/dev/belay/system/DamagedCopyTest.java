@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -212,8 +213,8 @@ class DamagedCopyTest {
     @Test
     void recordedDamageOfStoppedVmEndsWhenItsDirectoryIsBack() throws IOException {
         vm.stop();
-        var directory = vm.on("alpha").file().getParent();
-        var elsewhere = Files.move(directory, directory.getParent().resolveSibling("unmounted"));
+        var directory = requireNonNull(vm.on("alpha").file().getParent());
+        var elsewhere = Files.move(directory, directory.resolve("../../unmounted").normalize());
         cluster.belay("vm disks " + vm.name());
         awaitVerdicts("DAMAGED", "SOUND");
 

@@ -21,6 +21,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.platform.commons.support.ReflectionSupport;
 
 /** The property that makes trimming safe for the read models. */
@@ -62,7 +63,8 @@ public final class ProjectionCheck {
         };
     }
 
-    private static Stream<String> differences(String path, Object actual, Object expected) {
+    private static Stream<String> differences(
+            String path, @Nullable Object actual, @Nullable Object expected) {
         if (Objects.equals(actual, expected)) {
             return Stream.empty();
         }

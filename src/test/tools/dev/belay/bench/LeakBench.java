@@ -79,9 +79,10 @@ final class LeakBench implements Callable<Integer> {
     /** A pair that splits gets new processes, which then have rows of their own. */
     private Map<Subject, List<Sample>> sample(LockstepTestbed testbed) {
         var samples = new LinkedHashMap<Subject, List<Sample>>();
+        var kinds = List.of(ReplyKind.values());
         long start = System.nanoTime();
         for (int round = 0; System.nanoTime() - start < minutes * 60e9; round++) {
-            var kind = ReplyKind.values()[round % ReplyKind.values().length];
+            var kind = kinds.get(round % kinds.size());
             var replies =
                     GuestLoadGenerator.measureLatenciesMillis(
                             testbed.guestAddress(), kind, SAMPLE_INTERVAL);

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -294,7 +295,7 @@ class CopyAdmissionTest {
         assertThat(saved.isFull()).isTrue();
         assertThat(Files.readAllLines(kept.resolve("root.ranges"))).hasSize(256);
         assertThat(kept.resolve("old.raw")).doesNotExist();
-        DiskCopyPaths.removeMetadata(disk.getParent());
+        DiskCopyPaths.removeMetadata(requireNonNull(disk.getParent()));
         assertThat(kept).doesNotExist();
     }
 

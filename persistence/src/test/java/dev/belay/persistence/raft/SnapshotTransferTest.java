@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -86,13 +87,13 @@ class SnapshotTransferTest {
 
         await().atMost(Duration.ofMinutes(4))
                 .failFast(() -> !processes.values().stream().allMatch(Process::isAlive))
-                .until(() -> statuses.get("c").startsWith("status " + EVENT_COUNT));
+                .until(() -> statuses.getOrDefault("c", "").startsWith("status " + EVENT_COUNT));
         assertThat(receivedBytes(newVoter)).isZero();
     }
 
     private void stopVoters(String... names) throws InterruptedException {
         for (var name : names) {
-            processes.get(name).destroyForcibly().waitFor();
+            Objects.requireNonNull(processes.get(name)).destroyForcibly().waitFor();
         }
     }
 }
