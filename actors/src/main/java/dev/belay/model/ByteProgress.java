@@ -20,7 +20,7 @@ public record ByteProgress(long doneBytes, long totalBytes) {
                 : formatSize(doneBytes) + " of " + formatSize(totalBytes);
     }
 
-    private static String formatSize(long bytes) {
+    public static String formatSize(long bytes) {
         double amount = bytes / 1024.0;
         int unitIndex = 0;
         // Allow up to four digits before switching to a larger unit, so that the number keeps

@@ -8,7 +8,7 @@ import { item, items, redraw } from './ui.js';
 import { plural, time } from './words.js';
 /** @import { Page, Task } from './types.js' */
 
-/** @typedef {{offset: number, name: string, at: ?string, event: {type: string, what?: string, who?: string}}} LogEvent */
+/** @typedef {{offset: number, name: string, at: ?string, event: {type: string, what?: string, who?: string, from?: number, to?: number, why?: string}}} LogEvent */
 
 /** The API filters within a range of the log, so a filter searches the largest one. */
 const RANGE = { unfiltered: 50, filtered: 1000 };
@@ -59,10 +59,12 @@ function log(/** @type {string} */ name) {
   const max = Math.min(name || filter.by || filter.text ? RANGE.filtered : RANGE.unfiltered, (end ?? Infinity) - 1);
   const query = new URLSearchParams({ max: `${max}`, ...(end ? { from: `${end - max}` } : { latest: 'true' }), ...(name && { name }), ...(filter.by && { by: filter.by }) });
   return loaded(`events?${query}`, (/** @type {{events: LogEvent[], next: number}} */ { events, next }) => {
-    const first = Math.max(1, next - max);
-    const found = events.filter(({ event }) => `${summary(event)} ${JSON.stringify(event)}`.toLowerCase().includes(filter.text.toLowerCase()));
+    // Missing events can carry "next" beyond the range that was asked for.
+    const last = (end ?? next) - 1;
+    const first = Math.max(1, last - max + 1);
+    const found = events.filter(({ event }) => event.type === 'EventsMissing' || `${summary(event)} ${JSON.stringify(event)}`.toLowerCase().includes(filter.text.toLowerCase()));
     return html`<div class="events">${found.toReversed().map(row)}</div>
-      <p class="actions"><span class="soft">Showing ${found.length} of the events ${first} to ${next - 1}.</span>
+      <p class="actions"><span class="soft">Showing ${found.length} of the events ${first} to ${last}.</span>
         ${first > 1 ? html`<button @click=${() => show(first)}>Older</button>` : nothing}
         ${end ? html`<button @click=${() => show(null)}>Newest</button>` : nothing}</p>`;
   });
@@ -70,7 +72,10 @@ function log(/** @type {string} */ name) {
 
 const spaced = (/** @type {string} */ type) => type.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).replace(/\b(vm|qemu)\b/gi, (word) => word.toUpperCase());
 
-const summary = (/** @type {LogEvent['event']} */ { type, what = '', who }) => (type === 'Asked' ? `${spaced(what)} requested by ${who}` : spaced(type));
+function summary(/** @type {LogEvent['event']} */ { type, what = '', who, from, to, why }) {
+  if (type === 'EventsMissing') return `Events ${from} to ${to} are missing. ${why}`;
+  return type === 'Asked' ? `${spaced(what)} requested by ${who}` : spaced(type);
+}
 
 const row = (/** @type {LogEvent} */ { name, at, event }) => html`<details>
   <summary><time>${at ? time(at) : ''}</time> <b>${name}</b> ${summary(event)}</summary>

@@ -909,6 +909,8 @@ public final class FakeCluster
     public volatile Optional<LogSize> logSize = Optional.empty();
 
     public static final class FakeFeed implements JournalFeed {
+        private static final int ARCHIVE_FILE_EVENTS = 2;
+
         private final List<Entry> entries = new ArrayList<>();
         public final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
@@ -948,7 +950,12 @@ public final class FakeCluster
             return new ArchivePage(
                     from,
                     first,
-                    entries.stream().limit(end).skip(first - 1).map(EventView::toLine).toList());
+                    entries.stream()
+                            .limit(end)
+                            .skip(first - 1)
+                            .limit(ARCHIVE_FILE_EVENTS)
+                            .map(EventView::toLine)
+                            .toList());
         }
 
         @Override

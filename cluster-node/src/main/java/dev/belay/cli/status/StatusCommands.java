@@ -6,6 +6,7 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.TextTable;
+import dev.belay.model.ByteProgress;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -51,11 +52,12 @@ public final class StatusCommands {
             var log = status.path("log");
             if (log.isObject()) {
                 out.println(
-                        "Cluster log on this node: %d events in %d MiB, and %d MiB in the archive."
+                        "Cluster log on this node: %d events in %s, and %s in the archive."
                                 .formatted(
                                         log.path("events").asLong(),
-                                        Math.ceilDiv(log.path("bytes").asLong(), 1 << 20),
-                                        Math.ceilDiv(log.path("archiveBytes").asLong(), 1 << 20)));
+                                        ByteProgress.formatSize(log.path("bytes").asLong()),
+                                        ByteProgress.formatSize(
+                                                log.path("archiveBytes").asLong())));
             }
             for (var concern : status.path("concerns")) {
                 out.println();

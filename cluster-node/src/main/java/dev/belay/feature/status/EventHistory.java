@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Reads events from the cluster log, or from the archive once they are trimmed. */
 record EventHistory(JournalFeed feed) {
@@ -42,7 +43,7 @@ record EventHistory(JournalFeed feed) {
     record Batch(List<Item> items, long next) {}
 
     /**
-     * Reads at most {@code max} events.
+     * Reads the events at {@code max} consecutive offsets, however the archive's files divide them.
      *
      * @param since lets the batch begin later, as long as only older events are skipped
      */
@@ -55,9 +56,22 @@ record EventHistory(JournalFeed feed) {
                 .exceptionallyCompose(failure ->
                         FutureFailures.unwrap(failure)
                                         instanceof JournalFeed.TrimmedException trimmed
-                                ? HandlerGroup.supplyAsync(
-                                        () -> readArchive(from, max, since, trimmed.trimmedTo()))
+                                ? HandlerGroup.supplyAsync(() ->
+                                                readArchive(from, max, since, trimmed.trimmedTo()))
+                                        .thenCompose(start -> extend(start, from + max, since))
                                 : CompletableFuture.failedStage(failure));
+    }
+
+    private CompletionStage<Batch> extend(Batch start, long end, Optional<Instant> since) {
+        if (start.next() >= end) {
+            return CompletableFuture.completedFuture(start);
+        }
+        return read(start.next(), (int) (end - start.next()), since)
+                .thenApply(rest ->
+                        new Batch(
+                                Stream.concat(start.items().stream(), rest.items().stream())
+                                        .toList(),
+                                rest.next()));
     }
 
     private static Item toItem(JournalFeed.Entry entry) {

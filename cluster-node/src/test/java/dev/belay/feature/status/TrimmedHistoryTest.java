@@ -45,6 +45,21 @@ class TrimmedHistoryTest {
         }
     }
 
+    /** The console pages backward, and relies on each page to cover its whole range. */
+    @ParameterizedTest
+    @ValueSource(strings = {"latest=true&max=5", "latest=true", "from=2&max=5", "max=6&name=db"})
+    void pageIsTheSameWhereverLogIsTrimmed(String query) {
+        var expected = node.get("/api/v1/events?" + query).raw().body();
+        assertThat(expected).contains("db");
+
+        for (long offset = 1; offset <= feed.newestOffset(); offset++) {
+            feed.trimmedTo = offset;
+            assertThat(node.get("/api/v1/events?" + query).raw().body())
+                    .as("trimmed to %d", offset)
+                    .isEqualTo(expected);
+        }
+    }
+
     @Test
     void expiredEventsAreReportedDespiteFilter() {
         feed.trimmedTo = 5;
@@ -73,7 +88,7 @@ class TrimmedHistoryTest {
         node.cluster.logSize = Optional.of(new LogSize(1234, 3 << 20, 70 << 20, 1L << 40));
 
         cli.run("status");
-        assertThat(cli.out()).contains("1234 events in 3 MiB, and 70 MiB in the archive");
+        assertThat(cli.out()).contains("1234 events in 3072.0 KiB, and 70.0 MiB in the archive");
         assertThat(node.get("/api/v1/metrics").raw().body())
                 .contains("belay_journal_events 1234", "belay_journal_bytes 3145728");
     }
