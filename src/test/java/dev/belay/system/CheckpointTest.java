@@ -35,6 +35,7 @@ import dev.belay.persistence.raft.history.JournalCopy;
 import dev.belay.persistence.raft.history.LogHistory;
 import dev.belay.persistence.raft.history.TrimPolicy;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
 import java.io.IOException;
@@ -289,6 +290,11 @@ class CheckpointTest {
                     public Optional<ArchiveDirectory> archive() {
                         return own.archive();
                     }
+
+                    @Override
+                    public DamageNotice damageNotice() {
+                        return own.damageNotice();
+                    }
                 };
         var reports = new ArrayList<String>();
 
@@ -406,5 +412,13 @@ class CheckpointTest {
                 .returns(torn.first(), JournalFeed.ArchivePage::wanted)
                 .returns(torn.last() + 1, JournalFeed.ArchivePage::first);
         assertThat(history.recentDamage()).get().asString().contains(torn.name());
+
+        poll(policy, START.plus(Duration.ofHours(10)));
+
+        assertThat(journal.history().recentDamage())
+                .as("after a restart")
+                .get()
+                .asString()
+                .contains("lost", "offsets %d and %d".formatted(torn.first(), torn.last()));
     }
 }

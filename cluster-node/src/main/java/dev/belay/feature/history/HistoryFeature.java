@@ -42,6 +42,7 @@ public final class HistoryFeature {
     private final LogFiles files;
     private final Optional<LogKeeper> keeper;
     private volatile Optional<LogSize> size = Optional.empty();
+    private volatile Optional<String> recentDamage = Optional.empty();
     private volatile TimeMark lastScrubbedAt = TimeMark.now();
     private long lastTrimmedTo = Long.MAX_VALUE;
 
@@ -122,6 +123,7 @@ public final class HistoryFeature {
     }
 
     private void measure() {
+        recentDamage = history.recentDamage();
         if (!node.journal().isScrubDue()) {
             lastScrubbedAt = TimeMark.now();
         }
@@ -144,8 +146,7 @@ public final class HistoryFeature {
                         size.flatMap(measured ->
                                 ClusterLogConcerns.lowSpace(
                                         self, files.current().toString(), measured)),
-                        history.recentDamage()
-                                .map(damage -> ClusterLogConcerns.damage(self, damage)),
+                        recentDamage.map(damage -> ClusterLogConcerns.damage(self, damage)),
                         keeper.flatMap(LogKeeper::problem)
                                 .or(() ->
                                         Optional.of(

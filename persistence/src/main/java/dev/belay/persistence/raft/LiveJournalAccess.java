@@ -7,6 +7,7 @@ import dev.belay.persistence.raft.codec.QueryCodec;
 import dev.belay.persistence.raft.history.JournalAccess;
 import dev.belay.persistence.raft.history.JournalCopy;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.voter.JournalClient;
@@ -17,7 +18,10 @@ import java.util.concurrent.TimeUnit;
 
 /** A running node's {@link JournalAccess}. */
 record LiveJournalAccess(
-        RaftJournal journal, JournalClient client, Optional<ArchiveDirectory> archive)
+        RaftJournal journal,
+        JournalClient client,
+        Optional<ArchiveDirectory> archive,
+        DamageNotice damageNotice)
         implements JournalAccess {
     private static final Duration PEER_TIMEOUT = Duration.ofSeconds(2);
 

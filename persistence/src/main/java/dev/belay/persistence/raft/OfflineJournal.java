@@ -14,6 +14,7 @@ import dev.belay.persistence.raft.history.JournalAccess;
 import dev.belay.persistence.raft.history.JournalCopy;
 import dev.belay.persistence.raft.history.LogHistory;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.voter.RaftLogCopy;
 import java.io.IOException;
@@ -84,6 +85,11 @@ public final class OfflineJournal implements AutoCloseable {
         @Override
         public Optional<ArchiveDirectory> archive() {
             return Optional.of(log.archive());
+        }
+
+        @Override
+        public DamageNotice damageNotice() {
+            return log.damageNotice();
         }
     }
 

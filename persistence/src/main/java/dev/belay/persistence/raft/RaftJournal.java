@@ -18,6 +18,7 @@ import dev.belay.persistence.raft.codec.SnapshotRange;
 import dev.belay.persistence.raft.codec.StoredEvent;
 import dev.belay.persistence.raft.history.JournalAccess;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.ReplyCodec;
 import dev.belay.persistence.raft.store.VoterIds;
@@ -807,7 +808,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /** Returns blocking access to this node's copy of the journal, and to those of the others. */
     JournalAccess access() {
         return new LiveJournalAccess(
-                this, client, localVoter.map(_ -> ArchiveDirectory.in(settings.directory())));
+                this,
+                client,
+                localVoter.map(_ -> ArchiveDirectory.in(settings.directory())),
+                DamageNotice.in(settings.directory()));
     }
 
     long newestOffset() {

@@ -7,11 +7,13 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalReply;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Comparator;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +27,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class CatchUpTest {
     private static final int SNAPSHOT_THRESHOLD = 20;
+    private static final String SNAPSHOT = "snapshot\\.\\d+_\\d+";
+    private static final String SPARE = SNAPSHOT + "\\.spare-.*";
 
     @TempDir Path directory;
 
@@ -143,6 +147,85 @@ class CatchUpTest {
             appendEvents(voters.journal("a"), 71, 75);
             assertHistory(voters.journal("b"), 75);
             assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    private Path newestFile(String voter, String pattern) throws IOException {
+        try (var files = Files.walk(directory.resolve(voter).resolve("raft"))) {
+            return files.filter(file -> file.toFile().getName().matches(pattern))
+                    .max(
+                            Comparator.comparingLong(file ->
+                                    Long.parseLong(file.toFile().getName().split("[_.]")[2])))
+                    .orElseThrow();
+        }
+    }
+
+    private void awaitSecondCopies(TestVoters voters) {
+        for (var voter : voters.names()) {
+            await().atMost(TestVoters.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() ->
+                            newestFile(voter, SPARE)
+                                    .toString()
+                                    .startsWith(newestFile(voter, SNAPSHOT) + "."));
+        }
+    }
+
+    private static void corrupt(Path file) throws IOException {
+        var bytes = Files.readAllBytes(file);
+        bytes[10] ^= 1;
+        Files.write(file, bytes);
+    }
+
+    @Test
+    void survivesPowerFailureWithDamagedSnapshot() throws IOException {
+        try (var voters = startVoters()) {
+            voters.awaitLeader();
+            appendEvents(voters.journal("a"), 1, 70);
+            awaitSecondCopies(voters);
+            voters.stopAll();
+            corrupt(newestFile("a", SNAPSHOT));
+            corrupt(Path.of(newestFile("b", SNAPSHOT) + ".md5"));
+            Files.delete(newestFile("c", SNAPSHOT));
+            for (var voter : voters.names()) {
+                Files.delete(storeFile(voter));
+                voters.startVoter(voter);
+            }
+
+            for (var voter : voters.names()) {
+                assertHistory(voters.journal(voter), 70);
+                assertThat(DamageNotice.in(directory.resolve(voter)).recent())
+                        .get()
+                        .asString()
+                        .contains("is restored");
+            }
+            assertThat(voters.fatalErrors).isEmpty();
+        }
+    }
+
+    @Test
+    void replacesSnapshotWhoseCopyIsDamagedToo() throws IOException {
+        try (var voters = startVoters()) {
+            voters.awaitLeader();
+            appendEvents(voters.journal("a"), 1, 25);
+            awaitSecondCopies(voters);
+            voters.stopVoter("c");
+            var damaged = newestFile("c", SNAPSHOT);
+            corrupt(damaged);
+            corrupt(newestFile("c", SPARE));
+
+            voters.startVoter("c");
+
+            await().atMost(TestVoters.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> !newestFile("c", SNAPSHOT).equals(damaged));
+            assertThat(DamageNotice.in(directory.resolve("c")).recent())
+                    .get()
+                    .asString()
+                    .contains("no intact copy");
+            voters.stopVoter("c");
+            Files.delete(storeFile("c"));
+            assertHistory(voters.startVoter("c"), 25);
         }
     }
 

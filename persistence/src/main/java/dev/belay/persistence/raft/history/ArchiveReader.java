@@ -35,8 +35,9 @@ public final class ArchiveReader {
      * The result of a search.
      *
      * @param from the offset that was asked for, or the first one after the events that are too old
+     * @param isCertain whether each voter that was asked has answered
      */
-    record Found(long from, Optional<Content> content) {}
+    record Found(long from, Optional<Content> content, boolean isCertain) {}
 
     ArchiveReader(JournalAccess journal, Consumer<String> onDamage) {
         this.journal = journal;
@@ -61,12 +62,14 @@ public final class ArchiveReader {
     Found find(long from, long sinceSecond, long lastWanted) {
         long position = from;
         var best = Optional.<Content>empty();
+        boolean isCertain = true;
         var copies = new ArrayList<>(journal.otherCopies());
         journal.archive().ifPresent(_ -> copies.addFirst(journal));
         for (var copy : copies) {
             var found = findIn(copy, position, sinceSecond);
             long start = found.from();
             position = start;
+            isCertain &= found.isCertain();
             best =
                     Stream.concat(best.stream(), found.content().stream())
                             .filter(content -> content.file().last() >= start)
@@ -76,7 +79,7 @@ public final class ArchiveReader {
                 break;
             }
         }
-        return new Found(position, best);
+        return new Found(position, best, isCertain);
     }
 
     private Found findIn(JournalCopy copy, long from, long sinceSecond) {
@@ -92,13 +95,13 @@ public final class ArchiveReader {
                                 .flatMap(file ->
                                         decode(file, reply.content(), copy.equals(journal)));
                 if (content.isPresent() || reply.file().isEmpty()) {
-                    return new Found(position, content);
+                    return new Found(position, content, true);
                 }
                 next = reply.file().get().last() + 1;
             }
         } catch (RuntimeException e) {
             LOG.debug("Cannot read a voter's archive: {}", e.toString());
-            return new Found(position, Optional.empty());
+            return new Found(position, Optional.empty(), false);
         }
     }
 
@@ -114,7 +117,7 @@ public final class ArchiveReader {
                             path.toFile().renameTo(path.resolveSibling("last-damaged").toFile()))
                     .ifPresent(path ->
                             onDamage.accept(
-                                    "The archive file %s is damaged: %s. Its events are taken from another node."
+                                    "The archive file %s is damaged: %s. Its events are taken from another voter, if one has them."
                                             .formatted(
                                                     path,
                                                     Objects.requireNonNullElse(

@@ -7,7 +7,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,6 +35,7 @@ public final class ArchiveWriter {
     private long expiredTo;
 
     private long lastVerified;
+    private final Set<Gap> reportedGaps = new HashSet<>();
 
     ArchiveWriter(
             LogHistory history, TrimPolicy policy, Function<JournalFeed.Entry, String> renderer) {
@@ -141,22 +144,51 @@ public final class ArchiveWriter {
         var header = history.checkpoints().headers().stream().findFirst();
         if (header.isPresent()) {
             long expiredBefore = policy.expiredBefore(now, history.checkpoints().headers());
-            for (var gap : gaps(1, history.journal().extent().trimmedTo())) {
-                fetch(gap, expiredBefore);
+            long trimmedTo = history.journal().extent().trimmedTo();
+            boolean isCertain = true;
+            for (var gap : gaps(1, trimmedTo)) {
+                isCertain &= fetch(gap, expiredBefore);
             }
             expire(expiredBefore);
+            if (isCertain) {
+                reportLostEvents(trimmedTo);
+            }
         }
     }
 
-    private void fetch(Gap gap, long expiredBefore) throws IOException {
+    /** What precedes the oldest file may just have expired. */
+    private void reportLostEvents(long trimmedTo) {
+        var lost =
+                directory.files().stream()
+                        .limit(1)
+                        .flatMap(oldest -> gaps(oldest.first(), trimmedTo).stream())
+                        .toList();
+        if (reportedGaps.addAll(lost)) {
+            history.journal()
+                    .damageNotice()
+                    .report(
+                            "Every voter's archive has lost %d events, between the offsets %d and %d. Lists show EventsMissing in their place. The cluster's state is not affected."
+                                    .formatted(
+                                            lost.stream()
+                                                    .mapToLong(gap -> gap.last() - gap.first() + 1)
+                                                    .sum(),
+                                            lost.getFirst().first(),
+                                            lost.getLast().last()));
+        }
+    }
+
+    /** Returns false if a voter that may have some of the events did not answer. */
+    private boolean fetch(Gap gap, long expiredBefore) throws IOException {
+        boolean isCertain = true;
         for (long next = gap.first(); next <= gap.last(); ) {
             var found = history.archive().find(next, expiredBefore, gap.last());
+            isCertain &= found.isCertain();
             var content =
                     found.content()
                             .filter(candidate ->
                                     Math.max(found.from(), candidate.file().first()) <= gap.last());
             if (content.isEmpty()) {
-                return;
+                break;
             }
             var file = content.get().file();
             var part =
@@ -168,5 +200,6 @@ public final class ArchiveWriter {
             LOG.debug("Fetched {} from another voter", part.name());
             next = part.last() + 1;
         }
+        return isCertain;
     }
 }

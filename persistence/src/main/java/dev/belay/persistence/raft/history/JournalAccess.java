@@ -2,6 +2,7 @@ package dev.belay.persistence.raft.history;
 
 import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
 import java.util.List;
 import java.util.Optional;
 
@@ -14,4 +15,6 @@ public interface JournalAccess extends JournalCopy {
 
     /** Returns empty on a node that does not vote. */
     Optional<ArchiveDirectory> archive();
+
+    DamageNotice damageNotice();
 }

@@ -2,9 +2,7 @@ package dev.belay.persistence.raft.history;
 
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.Projection;
-import dev.belay.os.TimeMark;
 import dev.belay.persistence.kryo.KryoSerializer;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
@@ -14,21 +12,13 @@ import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.serialization.Serialization;
 import org.apache.pekko.serialization.SerializationExtension;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** One node's access to the past of the journal. This class is thread-safe. */
 public final class LogHistory {
-    private static final Logger LOG = LoggerFactory.getLogger(LogHistory.class);
-    private static final Duration DAMAGE_DISPLAY_TIME = Duration.ofDays(1);
-
     private final JournalAccess journal;
     private final Serialization serialization;
     private final Checkpoints checkpoints;
     private final ArchiveReader archive;
-    private volatile Optional<Damage> lastDamage = Optional.empty();
-
-    private record Damage(String description, TimeMark foundAt) {}
 
     public LogHistory(JournalAccess journal, ActorSystem system) {
         this.journal = journal;
@@ -40,20 +30,15 @@ public final class LogHistory {
     }
 
     private void onDamage(String description) {
-        if (!recentDamage().equals(Optional.of(description))) {
-            LOG.warn("Cluster log: {}", description);
-            lastDamage = Optional.of(new Damage(description, TimeMark.now()));
-        }
+        journal.damageNotice().report(description);
     }
 
     /**
      * Describes the damaged checkpoint, snapshot or archive file that this node has met within a
-     * day.
+     * day. This method blocks.
      */
     public Optional<String> recentDamage() {
-        return lastDamage
-                .filter(damage -> !damage.foundAt().isOlderThan(DAMAGE_DISPLAY_TIME))
-                .map(Damage::description);
+        return journal.damageNotice().recent();
     }
 
     public JournalAccess journal() {

@@ -21,14 +21,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes Raft snapshot files, one at a time, on a dedicated thread. */
+/** Writes and verifies Raft snapshot files, one at a time, on a dedicated thread. */
 public final class SnapshotExport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotExport.class);
 
-    private static final String PARTIAL_SUFFIX = ".part";
+    static final String PARTIAL_SUFFIX = ".part";
     private static final Duration RETRY_DELAY = Duration.ofSeconds(30);
+    private static final Duration VERIFICATION_INTERVAL = Duration.ofMinutes(10);
 
     private final SimpleStateMachineStorage storage;
+    private final SpareSnapshot spare;
     private final ExecutorService worker =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().name("journal-snapshot").daemon().factory());
@@ -36,11 +38,38 @@ public final class SnapshotExport implements AutoCloseable {
     private boolean running;
     private TimeMark nextAttemptAt = TimeMark.now();
     private @Nullable SingleFileSnapshotInfo finishedSnapshot;
+    private TimeMark nextVerificationAt = TimeMark.now();
+    private volatile boolean isSnapshotDamaged;
 
     public SnapshotExport(
-            SimpleStateMachineStorage storage, Consumer<MVStoreException> onCorruption) {
+            SimpleStateMachineStorage storage,
+            SpareSnapshot spare,
+            Consumer<MVStoreException> onCorruption) {
         this.storage = storage;
+        this.spare = spare;
         this.onCorruption = onCorruption;
+    }
+
+    /** Call this periodically. */
+    public synchronized void verifyIfDue() {
+        if (nextVerificationAt.hasPassed() && !worker.isShutdown()) {
+            nextVerificationAt = TimeMark.after(VERIFICATION_INTERVAL);
+            worker.execute(() -> {
+                if (!spare.repair()) {
+                    isSnapshotDamaged = true;
+                }
+            });
+        }
+    }
+
+    /** A snapshot from the leader has no second copy yet. */
+    public synchronized void onSnapshotInstalled() {
+        nextVerificationAt = TimeMark.now();
+    }
+
+    /** Returns whether only a new snapshot can replace the latest one. */
+    public boolean isSnapshotDamaged() {
+        return isSnapshotDamaged;
     }
 
     /** A finished snapshot must be registered first, because a scrub belongs to one snapshot. */
@@ -69,6 +98,7 @@ public final class SnapshotExport implements AutoCloseable {
             return Optional.empty();
         }
         storage.updateLatestSnapshot(snapshot);
+        isSnapshotDamaged = false;
         return Optional.of(snapshot.getIndex());
     }
 
@@ -76,6 +106,7 @@ public final class SnapshotExport implements AutoCloseable {
         Optional<SingleFileSnapshotInfo> snapshot = Optional.empty();
         try (storeView) {
             snapshot = Optional.of(write(storeView, termIndex, newStore));
+            var _ = spare.repair();
         } catch (MVStoreException e) {
             onCorruption.accept(e);
         } catch (IOException | RuntimeException e) {
@@ -118,7 +149,7 @@ public final class SnapshotExport implements AutoCloseable {
         }
     }
 
-    /** Deletes partial files left by crashes. Only this class writes such files. */
+    /** Deletes partial files left by crashes. Only the worker writes such files. */
     private static void deletePartialFiles(Path directory) throws IOException {
         try (var partialFiles = Files.newDirectoryStream(directory, "*" + PARTIAL_SUFFIX)) {
             for (var partialFile : partialFiles) {
@@ -129,7 +160,9 @@ public final class SnapshotExport implements AutoCloseable {
 
     @Override
     public void close() {
-        worker.shutdown();
+        synchronized (this) {
+            worker.shutdown();
+        }
         try {
             if (!worker.awaitTermination(30, TimeUnit.SECONDS)) {
                 worker.shutdownNow();

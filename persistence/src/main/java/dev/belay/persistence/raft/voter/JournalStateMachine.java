@@ -78,8 +78,7 @@ public final class JournalStateMachine extends BaseStateMachine {
     private final JournalSettings settings;
     private final Listener listener;
     private final CachingSnapshotStorage snapshotStorage = new CachingSnapshotStorage();
-    private final SnapshotExport snapshotExport =
-            new SnapshotExport(snapshotStorage, this::onCorruption);
+    private final SnapshotExport snapshotExport;
 
     /** The store and its related state change only under the write lock. */
     private final ReadWriteLock lock = new ReentrantReadWriteLock();
@@ -112,6 +111,9 @@ public final class JournalStateMachine extends BaseStateMachine {
         this.scrub = new StoreScrub(storeDirectory);
         this.settings = settings;
         this.listener = listener;
+        snapshotExport =
+                new SnapshotExport(
+                        snapshotStorage, voterDirectory.spareSnapshot(), this::onCorruption);
     }
 
     @Override
@@ -128,6 +130,7 @@ public final class JournalStateMachine extends BaseStateMachine {
                         voterDirectory.freshnessCounters());
         getLifeCycle()
                 .startAndTransition(() -> {
+                    var _ = voterDirectory.spareSnapshot().repair();
                     snapshotStorage.init(storage);
                     reloadStore();
                 });
@@ -169,6 +172,7 @@ public final class JournalStateMachine extends BaseStateMachine {
             getLifeCycle().transition(LifeCycle.State.STARTING);
             getLifeCycle().transition(LifeCycle.State.RUNNING);
         }
+        snapshotExport.onSnapshotInstalled();
         LOG.info("Installed a snapshot, applied up to {}", getLastAppliedTermIndex());
         listener.onAppend();
     }
@@ -465,9 +469,17 @@ public final class JournalStateMachine extends BaseStateMachine {
         }
     }
 
-    /** Returns whether a snapshot should be taken now, however short the Raft log is. */
     boolean needsScrub() {
         return scrub.isDue();
+    }
+
+    /**
+     * Returns whether a snapshot should be taken now, however short the Raft log is. Call this
+     * periodically.
+     */
+    boolean pollSnapshot() {
+        snapshotExport.verifyIfDue();
+        return scrub.isDue() || snapshotExport.isSnapshotDamaged();
     }
 
     @Override

@@ -6,6 +6,7 @@ import dev.belay.persistence.raft.codec.Command;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalLogic;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.JournalStore;
@@ -69,6 +70,7 @@ public final class RaftLogCopy implements AutoCloseable {
         var source = new VoterDirectory(settings);
         var workDirectory = settings.directory().resolve("recovery.tmp");
         Directories.delete(workDirectory);
+        var _ = source.spareSnapshot().repair();
         var copy =
                 new RaftLogCopy(
                         workDirectory,
@@ -160,6 +162,10 @@ public final class RaftLogCopy implements AutoCloseable {
 
     public JournalReply query(Query query) {
         return query instanceof Query.Archive read ? archive().find(read) : logic.query(query);
+    }
+
+    public DamageNotice damageNotice() {
+        return DamageNotice.in(workDirectory.resolveSibling(""));
     }
 
     public ArchiveDirectory archive() {

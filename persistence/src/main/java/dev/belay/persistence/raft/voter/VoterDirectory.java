@@ -3,6 +3,8 @@ package dev.belay.persistence.raft.voter;
 import dev.belay.os.Directories;
 import dev.belay.os.DurableFile;
 import dev.belay.persistence.raft.store.ArchiveDirectory;
+import dev.belay.persistence.raft.store.DamageNotice;
+import dev.belay.persistence.raft.store.SpareSnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,6 +65,10 @@ final class VoterDirectory {
 
     Path snapshotDirectory() {
         return raftDirectory().resolve("sm");
+    }
+
+    SpareSnapshot spareSnapshot() {
+        return new SpareSnapshot(snapshotDirectory(), DamageNotice.in(directory));
     }
 
     Path receivedSnapshotDirectory() {

@@ -409,7 +409,7 @@ public final class VoterPeer implements AutoCloseable {
         if (currentMonitor != null && hasLocalGroup) {
             currentMonitor.poll();
             receivedSnapshots.deleteAbandoned();
-            if (stateMachine.needsScrub() && leader() != null && hasAppliedOwnLog()) {
+            if (stateMachine.pollSnapshot() && leader() != null && hasAppliedOwnLog()) {
                 requestSnapshot();
             }
         }
