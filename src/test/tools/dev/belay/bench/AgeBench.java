@@ -67,6 +67,7 @@ final class AgeBench implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        System.setProperty("belay.log.level", "WARN");
         var young = measure(HOURS_PER_MONTH);
         var old = measure((int) (years * 12 * HOURS_PER_MONTH));
         var rows =

@@ -3,6 +3,8 @@ package dev.belay.lab;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -77,6 +79,13 @@ final class LifecycleCommands {
                 description = "Number of cluster links: 1 or 2 (default: 1).")
         private int linkCount = 1;
 
+        @Option(
+                names = "--setting",
+                paramLabel = "KEY=VALUE",
+                description =
+                        "A setting for every node, such as belay.journal.checkpoint-events=20. Can be repeated.")
+        private List<String> settings = new ArrayList<>();
+
         @Option(names = "--replace", description = "Remove any existing lab with this name first.")
         private boolean replace;
 
@@ -97,7 +106,10 @@ final class LifecycleCommands {
             var lab =
                     Lab.up(
                             LabOptions.of(common.labName, servers, witnesses)
-                                    .withSettings(accel.configLine(common.progress))
+                                    .withSettings(
+                                            accel.configLine(common.progress)
+                                                    + "\n"
+                                                    + String.join("\n", settings))
                                     .withFenceAgents(fence)
                                     .withFakeClock(fakeClock)
                                     .withBadSectors(badSectors)

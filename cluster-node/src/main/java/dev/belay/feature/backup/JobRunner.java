@@ -197,7 +197,7 @@ final class JobRunner {
             var reply =
                     start(
                             server,
-                            "Verification of the backups of " + vm,
+                            "Verification of the backups of %s on %s".formatted(vm, server),
                             vm,
                             replyTo -> new ServerQueryHandler.VerifyDueBackups(request, replyTo));
             var attempt = await(work, startedAt, CompletableFuture.completedFuture(reply));
