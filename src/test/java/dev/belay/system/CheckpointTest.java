@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.bench.LabAging;
 import dev.belay.bench.SyntheticHistory;
-import dev.belay.cluster.ClusterProjection;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.Secret;
@@ -16,6 +15,7 @@ import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.task.SavedActivity;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.feature.activity.ActivityDepth;
 import dev.belay.feature.activity.ActivityProjection;
 import dev.belay.feature.history.LogKeeper;
 import dev.belay.feature.status.EventView;
@@ -315,7 +315,9 @@ class CheckpointTest {
         addHours(0, 400);
 
         var activities =
-                replay(new ActivityProjection(), untrimmedEntries()).save().stream()
+                replay(new ActivityProjection(ActivityDepth.FULL), untrimmedEntries())
+                        .save()
+                        .stream()
                         .flatMap(record ->
                                 record instanceof SavedActivity.ListedActivity listed
                                         ? Stream.of(listed)
@@ -370,12 +372,11 @@ class CheckpointTest {
         bytes[bytes.length / 2] ^= 1;
         log.apply(new Command.SaveSnapshot(id, newest.sequenceNr(), 0, bytes));
 
-        assertThat(
-                        history.checkpoints()
-                                .load(ClusterProjection.NAME, trimmedTo)
-                                .orElseThrow()
-                                .offset())
-                .isEqualTo(trimmedTo);
+        // The projections are stored in no fixed order, so the last part can be any one's.
+        assertThat(Projections.ALL.keySet())
+                .map(name -> history.checkpoints().load(name, trimmedTo).orElseThrow().offset())
+                .filteredOn(offset -> offset == trimmedTo)
+                .hasSize(id.equals("checkpoint") ? Projections.ALL.size() : 1);
         assertThat(history.recentDamage()).get().asString().contains("Checkpoint 2 is damaged");
         addHours(2, 1);
         poll(POLICY, START);

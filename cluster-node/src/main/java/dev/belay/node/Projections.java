@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.cluster.ClusterProjection;
 import dev.belay.cluster.Projection;
+import dev.belay.feature.activity.ActivityDepth;
 import dev.belay.feature.activity.ActivityProjection;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -12,8 +13,10 @@ public final class Projections {
             Map.of(
                     ClusterProjection.NAME,
                     ClusterProjection::new,
-                    ActivityProjection.NAME,
-                    ActivityProjection::new);
+                    ActivityDepth.RECENT.checkpointName(),
+                    () -> new ActivityProjection(ActivityDepth.RECENT),
+                    ActivityDepth.FULL.checkpointName(),
+                    () -> new ActivityProjection(ActivityDepth.FULL));
 
     private Projections() {}
 }

@@ -69,7 +69,6 @@ import dev.belay.feature.access.AccountStore;
 import dev.belay.feature.access.TokenSessions;
 import dev.belay.feature.activity.ActivityFeature;
 import dev.belay.feature.activity.ActivityLog;
-import dev.belay.feature.activity.ActivityProjection;
 import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.DeliveryResult;
@@ -107,6 +106,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.node.Projections;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskCopyStatus;
@@ -124,6 +124,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -939,7 +940,7 @@ public final class FakeCluster
 
         @Override
         public synchronized Optional<Checkpoint> loadCheckpoint(String projection, long minOffset) {
-            var state = new ActivityProjection();
+            var state = Objects.requireNonNull(Projections.ALL.get(projection)).get();
             entries.stream().limit(trimmedTo).forEach(state::apply);
             return Optional.of(new Checkpoint(trimmedTo, state.save()));
         }

@@ -10,14 +10,14 @@ import java.util.stream.Stream;
 
 /** The newest entries of the activity log. */
 final class ActivityEntries {
-    static final int MAX_ENTRIES = 20_000;
-
-    /** Scheduled backups have their own limit, so that they displace nothing else. */
-    static final int MAX_ROUTINE_ENTRIES = 1000;
-
+    private final ActivityDepth depth;
     private final NavigableMap<Long, Activity> byId = new TreeMap<>();
     private final NavigableSet<Long> routineIds = new TreeSet<>();
     private final NavigableSet<Long> otherIds = new TreeSet<>();
+
+    ActivityEntries(ActivityDepth depth) {
+        this.depth = depth;
+    }
 
     /** Adds the entry, or replaces its earlier version. */
     void put(Activity activity) {
@@ -28,7 +28,7 @@ final class ActivityEntries {
         var ids = isRoutine ? routineIds : otherIds;
         byId.put(activity.id(), activity);
         ids.add(activity.id());
-        if (ids.size() > (isRoutine ? MAX_ROUTINE_ENTRIES : MAX_ENTRIES)) {
+        if (ids.size() > depth.maxEntries(isRoutine)) {
             byId.remove(ids.removeFirst());
         }
     }
@@ -38,6 +38,15 @@ final class ActivityEntries {
                 .map(activity ->
                         new SavedActivity.ListedActivity(
                                 activity, routineIds.contains(activity.id())));
+    }
+
+    /** Returns the ID from which no entry has been dropped, or 0 if none has. */
+    long completeFrom() {
+        return Math.max(completeFrom(routineIds, true), completeFrom(otherIds, false));
+    }
+
+    private long completeFrom(NavigableSet<Long> ids, boolean isRoutine) {
+        return ids.size() < depth.maxEntries(isRoutine) ? 0 : ids.first();
     }
 
     Stream<Activity> newestFirst(long beforeId) {

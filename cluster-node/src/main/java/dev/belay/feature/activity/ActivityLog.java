@@ -20,8 +20,8 @@ public final class ActivityLog {
 
     private final JournalFeed feed;
     private final Semaphore lock = new Semaphore(1, true);
-    private final ActivityProjection projection = new ActivityProjection();
-    private long nextOffset = 1;
+    private final Reader recent = new Reader(ActivityDepth.RECENT);
+    private final Reader full = new Reader(ActivityDepth.FULL);
 
     public ActivityLog(JournalFeed feed) {
         this.feed = feed;
@@ -39,10 +39,12 @@ public final class ActivityLog {
             return new Page(List.of(), false);
         }
         try {
-            boolean isComplete = readNewEvents();
-            return new Page(
-                    projection.newestFirst(beforeId).filter(filter).limit(max).toList(),
-                    isComplete);
+            var deadline = TimeMark.after(MAX_READ_TIME);
+            var page = recent.find(filter, beforeId, max, deadline);
+            long oldestId = page.entries().size() < max ? 0 : page.entries().getLast().id();
+            return !page.complete() || oldestId >= recent.projection.entries().completeFrom()
+                    ? page
+                    : full.find(filter, beforeId, max, deadline);
         } finally {
             lock.release();
         }
@@ -57,35 +59,53 @@ public final class ActivityLog {
         }
     }
 
-    private boolean readNewEvents() {
-        var deadline = TimeMark.after(MAX_READ_TIME);
-        while (nextOffset <= feed.newestOffset()) {
-            if (deadline.hasPassed()) {
-                return false;
-            }
-            List<JournalFeed.Entry> page;
-            try {
-                page = HandlerGroup.await(feed.read(nextOffset, PAGE_SIZE), MAX_READ_TIME);
-            } catch (JournalFeed.TrimmedException e) {
-                var checkpoint =
-                        HandlerGroup.callBlocking(
-                                () -> feed.loadCheckpoint(ActivityProjection.NAME, e.trimmedTo()));
-                if (checkpoint.isEmpty()) {
+    /** Keeps one projection up to date. */
+    private final class Reader {
+        private final ActivityDepth depth;
+        private final ActivityProjection projection;
+        private long nextOffset = 1;
+
+        Reader(ActivityDepth depth) {
+            this.depth = depth;
+            projection = new ActivityProjection(depth);
+        }
+
+        Page find(Predicate<Activity> filter, long beforeId, int max, TimeMark deadline) {
+            boolean isComplete = readNewEvents(deadline);
+            return new Page(
+                    projection.entries().newestFirst(beforeId).filter(filter).limit(max).toList(),
+                    isComplete);
+        }
+
+        private boolean readNewEvents(TimeMark deadline) {
+            while (nextOffset <= feed.newestOffset()) {
+                if (deadline.hasPassed()) {
                     return false;
                 }
-                projection.restore(checkpoint.get().records());
-                nextOffset = checkpoint.get().offset() + 1;
-                continue;
+                List<JournalFeed.Entry> page;
+                try {
+                    page = HandlerGroup.await(feed.read(nextOffset, PAGE_SIZE), MAX_READ_TIME);
+                } catch (JournalFeed.TrimmedException e) {
+                    var checkpoint =
+                            HandlerGroup.callBlocking(() ->
+                                    feed.loadCheckpoint(depth.checkpointName(), e.trimmedTo()));
+                    if (checkpoint.isEmpty()) {
+                        return false;
+                    }
+                    projection.restore(checkpoint.get().records());
+                    nextOffset = checkpoint.get().offset() + 1;
+                    continue;
+                }
+                if (page.isEmpty()) {
+                    break;
+                }
+                for (var entry : page) {
+                    projection.apply(entry);
+                    nextOffset = entry.offset() + 1;
+                }
             }
-            if (page.isEmpty()) {
-                break;
-            }
-            for (var entry : page) {
-                projection.apply(entry);
-                nextOffset = entry.offset() + 1;
-            }
+            projection.closeCommit();
+            return true;
         }
-        projection.closeCommit();
-        return true;
     }
 }

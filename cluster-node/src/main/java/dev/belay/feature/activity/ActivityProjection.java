@@ -3,7 +3,6 @@ package dev.belay.feature.activity;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.Projection;
 import dev.belay.decision.access.AuditRecord;
-import dev.belay.decision.task.Activity;
 import dev.belay.decision.task.ClusterTasks;
 import dev.belay.decision.task.SavedActivity;
 import dev.belay.decision.vm.state.VmEvent;
@@ -18,15 +17,20 @@ import org.slf4j.LoggerFactory;
 
 /** Turns events into the entries of the activity log. This class is not thread-safe. */
 public final class ActivityProjection implements Projection {
-    /** The name under which checkpoints store it. */
-    public static final String NAME = "activity log";
-
     private static final Logger LOG = LoggerFactory.getLogger(ActivityProjection.class);
 
     private final List<JournalFeed.Entry> openCommit = new ArrayList<>();
-    private ActivityEntries entries = new ActivityEntries();
-    private VmActivities vms = new VmActivities(entries);
-    private ClusterActivities cluster = new ClusterActivities(entries);
+    private final ActivityDepth depth;
+    private ActivityEntries entries;
+    private VmActivities vms;
+    private ClusterActivities cluster;
+
+    public ActivityProjection(ActivityDepth depth) {
+        this.depth = depth;
+        entries = new ActivityEntries(depth);
+        vms = new VmActivities(entries);
+        cluster = new ClusterActivities(entries);
+    }
 
     @Override
     public void apply(JournalFeed.Entry entry) {
@@ -47,7 +51,7 @@ public final class ActivityProjection implements Projection {
     @Override
     public void restore(List<Object> records) {
         openCommit.clear();
-        entries = new ActivityEntries();
+        entries = new ActivityEntries(depth);
         vms = new VmActivities(entries);
         cluster = new ClusterActivities(entries);
         for (var record : records) {
@@ -59,8 +63,8 @@ public final class ActivityProjection implements Projection {
         }
     }
 
-    Stream<Activity> newestFirst(long beforeId) {
-        return entries.newestFirst(beforeId);
+    ActivityEntries entries() {
+        return entries;
     }
 
     /**

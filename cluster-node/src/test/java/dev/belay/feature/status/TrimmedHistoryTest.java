@@ -3,9 +3,13 @@ package dev.belay.feature.status;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cli.TestCli;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.AuditRecord;
+import dev.belay.decision.capacity.CapacityPolicy;
 import dev.belay.decision.status.LogSize;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
+import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -81,6 +85,21 @@ class TrimmedHistoryTest {
 
         assertThat(cli.output("activity"))
                 .contains("Create web", "memoryMiB from 128 to 256", "Start db");
+    }
+
+    @Test
+    void activityLogReachesBeyondItsRecentEntries() {
+        for (int i = 0; i < 250; i++) {
+            var at = Instant.now().plusSeconds(i);
+            var id = Singletons.CAPACITY_POLICY.persistenceId();
+            feed.append(id, new AuditRecord(at, "ada", "192.0.2.1", "token", "SetCapacityPolicy"));
+            feed.append(id, new CapacityPolicy.CapacityPolicySet(at, false));
+        }
+        feed.trimmedTo = feed.newestOffset();
+
+        assertThat(node.get("/api/v1/activity?by=ada&max=200").body().path("entries")).hasSize(200);
+        assertThat(node.get("/api/v1/activity?by=ada&max=300").body().path("entries")).hasSize(250);
+        assertThat(node.get("/api/v1/activity?name=web").raw().body()).contains("Create web");
     }
 
     @Test
