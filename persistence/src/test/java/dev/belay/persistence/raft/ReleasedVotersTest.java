@@ -24,6 +24,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterAll;
@@ -45,13 +46,26 @@ class ReleasedVotersTest {
     private static final ReleaseClassLoader PREVIOUS_RELEASE =
             ReleaseClassLoader.forPreviousRelease();
 
+    private static final Set<Class<?>> NEWEST_VERSION_TYPES =
+            Set.of(
+                    Command.Trim.class,
+                    Command.Scrub.class,
+                    Query.Extent.class,
+                    Query.Entities.class,
+                    Query.Archive.class,
+                    JournalReply.Trimmed.class,
+                    JournalReply.Extent.class,
+                    JournalReply.Entities.class,
+                    JournalReply.Archived.class);
+
     /**
-     * Excludes messages that raise or report a newer cluster version. They are sent only once all
-     * nodes run the current build.
+     * Excludes messages that raise, report or need a newer cluster version. They are sent only once
+     * all nodes run the current build.
      */
     private static final Predicate<Object> SUPPORTED_BY_PREVIOUS_RELEASE =
             value ->
-                    !(value instanceof Command.UpgradeVersion(var next)
+                    !NEWEST_VERSION_TYPES.contains(value.getClass())
+                            && !(value instanceof Command.UpgradeVersion(var next)
                                     && next > ClusterVersion.OLDEST)
                             && !(value instanceof JournalReply.Status(_, _, var version)
                                     && version > ClusterVersion.OLDEST);
@@ -91,8 +105,12 @@ class ReleasedVotersTest {
         }
         var generator = new RandomValueGenerator(new Random(1));
         for (int i = 0; i < SAMPLE_COUNT; i++) {
-            var query = QueryCodec.encode((Query) generator.generate(Query.class));
-            assertThat(roundTripThroughPreviousRelease("codec.QueryCodec", query)).isEqualTo(query);
+            var query = (Query) generator.generate(Query.class);
+            if (SUPPORTED_BY_PREVIOUS_RELEASE.test(query)) {
+                var bytes = QueryCodec.encode(query);
+                assertThat(roundTripThroughPreviousRelease("codec.QueryCodec", bytes))
+                        .isEqualTo(bytes);
+            }
             var reply = (JournalReply) generator.generate(JournalReply.class);
             if (SUPPORTED_BY_PREVIOUS_RELEASE.test(reply)) {
                 var bytes = ReplyCodec.encode(reply);
