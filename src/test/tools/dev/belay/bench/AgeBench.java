@@ -34,7 +34,7 @@ import picocli.CommandLine.Option;
         name = "age",
         mixinStandardHelpOptions = true,
         description =
-                "Measure a node's restart after a month of hourly backups of 50 VMs, and after years of them. Five years take about 20 minutes.")
+                "Measure a node's restart after a month of hourly backups of 50 VMs, and after years of them. Five years take about 25 minutes.")
 final class AgeBench implements Callable<Integer> {
     static final int VM_COUNT = 50;
 

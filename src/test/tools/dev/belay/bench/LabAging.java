@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 
 /** Changes the cluster log of a lab while all its nodes are off. */
@@ -59,13 +60,27 @@ public final class LabAging {
      * Cuts the power, gives every node the changed log as a snapshot, and starts the nodes again.
      */
     public static void change(Lab lab, Change... changes) throws IOException {
+        replaceLogs(lab, lab::cutPower, changes);
+        lab.powerOnAll();
+    }
+
+    /**
+     * Like {@link #change}, but stops only the node processes, so servers keep their incarnations.
+     */
+    public static void changeWithoutReboot(Lab lab, Change... changes) throws IOException {
+        replaceLogs(lab, lab::crashWithoutRestart, changes);
+        lab.nodes().forEach(lab::start);
+    }
+
+    private static void replaceLogs(Lab lab, Consumer<String> stop, Change... changes)
+            throws IOException {
         // A cluster with accounts does not name its leader, so it must have only one node.
         var leader =
                 lab.get("/api/v1/health/ready")
                         .orElseThrow()
                         .path("journalLeader")
                         .asText(lab.nodes().getFirst());
-        lab.nodes().forEach(lab::cutPower);
+        lab.nodes().forEach(stop);
         var source =
                 Files.move(
                         lab.dataDirectory(leader).resolve("journal"),
@@ -82,6 +97,5 @@ public final class LabAging {
             }
         }
         Directories.delete(source);
-        lab.powerOnAll();
     }
 }
