@@ -155,7 +155,7 @@ class CatchUpTest {
             return files.filter(file -> file.toFile().getName().matches(pattern))
                     .max(
                             Comparator.comparingLong(file ->
-                                    Long.parseLong(file.toFile().getName().split("[_.]")[2])))
+                                    Long.parseLong(file.toFile().getName().split("[_.]", -1)[2])))
                     .orElseThrow();
         }
     }
