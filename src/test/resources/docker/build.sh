@@ -4,7 +4,7 @@
 . "$(dirname "$0")/common.sh"
 
 trap - EXIT
-"$checkout/deployment/setup/packages.sh" --only tcpdump curl
+"$checkout/deployment/setup/packages.sh" --only tcpdump curl jq
 BELAY_BASE_IMAGE=$("$checkout/deployment/docker/base-image.sh")
 export BELAY_BASE_IMAGE
 compose build

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -42,6 +43,22 @@ class DockerTest {
                 ENGINE_SCRIPT,
                 WORK_DIRECTORY.resolve("engine").toString(),
                 "resources/docker/" + script);
+    }
+
+    @Test
+    void tutorialCommandsDoWhatThePageDescribes() throws IOException {
+        runTestScript("tutorial.sh");
+
+        var transcript = Files.readAllLines(Path.of("target/tutorial-transcript.txt"));
+        var bootIds =
+                transcript.stream()
+                        .filter(line -> line.matches("[0-9a-f-]{36} [0-9.]+ [0-9]+"))
+                        .map(line -> line.substring(0, line.indexOf(' ')))
+                        .toList();
+        assertThat(bootIds).hasSize(3);
+        assertThat(bootIds.get(1)).as("boot ID after the restart").isNotEqualTo(bootIds.get(0));
+        assertThat(bootIds.get(2)).as("boot ID after the takeover").isEqualTo(bootIds.get(1));
+        assertThat(transcript).containsSubsequence("1 before", "2 after", "All invariants held.");
     }
 
     @Test
