@@ -2964,7 +2964,7 @@ components:
         desired: {type: string, enum: [RUNNING, STOPPED, null], nullable: true, description: The requested state}
         state: {type: string, description: 'Stopped, Waiting, Starting, Running, Raising (syncing), Lockstep, GoingSolo (leaving lockstep), Stopping, FailingOver or BackingOff. Absent after deletion'}
         protection: {type: string, enum: [SYNCING, UNPROTECTED, PROTECTED, DEGRADED], description: Whether the VM is protected against the next failure}
-        primary: {type: string, nullable: true, description: The server that runs the VM}
+        primary: {type: string, nullable: true, description: 'The server that runs the VM. Null if there is none, or it is unknown'}
         secondary: {type: string, nullable: true, description: 'The server that runs the lockstep secondary or holds the disk mirror, or is syncing to do so'}
         movingTo: {type: string, nullable: true, description: 'The target of a requested live migration, or null'}
         progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: 'Sync progress, in state Raising'}
@@ -3021,7 +3021,7 @@ components:
         disks: {type: array, items: {$ref: '#/components/schemas/Disk'}}
         nics: {type: array, items: {$ref: '#/components/schemas/Nic'}}
         warnings: {type: array, items: {type: string}, description: 'Problems and side effects of the request, such as an address conflict or an aborted snapshot. Always empty in the response to a GET'}
-        pending: {type: array, items: {$ref: '#/components/schemas/FieldChange'}, description: 'Present only if changes wait for the next start. The other fields already include them'}
+        pending: {type: array, items: {$ref: '#/components/schemas/FieldChange'}, description: 'Present only if changes wait for the next start. The other fields already include them, and from has the running value'}
     CloudInit:
       type: object
       nullable: true
@@ -3173,20 +3173,20 @@ components:
     Lockstep:
       type: object
       nullable: true
-      description: 'Lockstep overhead, in total and over the last five seconds'
+      description: 'Lockstep overhead. Totals count from when lockstep was established, or the node''s process started'
       required: [vm, checkpoints, diverged, pausedMillis, sentBytes, perSecond, pauseMillis, longestPauseMillis, bytesPerCheckpoint, delayMillis, budgetMillis]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
-        checkpoints: {type: integer, format: int64}
-        diverged: {type: integer, format: int64, description: Checkpoints that were triggered early}
-        pausedMillis: {type: integer, format: int64}
-        sentBytes: {type: integer, format: int64, nullable: true}
-        perSecond: {type: number}
-        pauseMillis: {type: integer, format: int64, description: Median checkpoint pause}
-        longestPauseMillis: {type: integer, format: int64}
-        bytesPerCheckpoint: {type: integer, format: int64, nullable: true}
-        delayMillis: {type: integer, format: int64}
-        budgetMillis: {type: integer, format: int64}
+        checkpoints: {type: integer, format: int64, description: Total number of checkpoints}
+        diverged: {type: integer, format: int64, description: 'Total number of checkpoints that were triggered early, because the primary and secondary diverged or the secondary produced no output'}
+        pausedMillis: {type: integer, format: int64, description: Total time that the VM was paused for checkpoints}
+        sentBytes: {type: integer, format: int64, nullable: true, description: Total checkpoint data sent to the secondary. Null if unknown}
+        perSecond: {type: number, description: Checkpoints per second over the last five seconds}
+        pauseMillis: {type: integer, format: int64, description: Median checkpoint pause over the last five seconds}
+        longestPauseMillis: {type: integer, format: int64, description: Longest checkpoint pause over the last five seconds}
+        bytesPerCheckpoint: {type: integer, format: int64, nullable: true, description: Checkpoint size over the last five seconds}
+        delayMillis: {type: integer, format: int64, description: 'The interval between periodic checkpoints: budgetMillis, within the configured bounds'}
+        budgetMillis: {type: integer, format: int64, description: The VM's latency budget}
     Failover:
       type: object
       required: [number, cause, from, to, startedAt, endedAt, totalMs, steps, planned]
