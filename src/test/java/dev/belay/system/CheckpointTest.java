@@ -261,6 +261,23 @@ class CheckpointTest {
     }
 
     @Test
+    void eventFromFutureDoesNotHoldUpExpiry() throws IOException {
+        var policy = new TrimPolicy(10, Duration.ofDays(1), Duration.ofHours(5), 1 << 30);
+        open(directory);
+        addHours(0, 1);
+        addHours(20_000, 1);
+        poll(policy, START.plus(Duration.ofHours(1)));
+
+        for (int hour = 1; hour < 10; hour++) {
+            addHours(hour, 1);
+            poll(policy, START.plus(Duration.ofHours(hour + 1)));
+            assertThat(log.archive().files().getFirst().first() == 1)
+                    .as("the first file exists after hour %d", hour)
+                    .isEqualTo(hour < 8);
+        }
+    }
+
+    @Test
     void damagedEntitySnapshotIsRepairedFromAnotherVoter() throws IOException {
         open(directory);
         addHours(0, 2);

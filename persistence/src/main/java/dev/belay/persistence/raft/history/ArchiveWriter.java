@@ -118,10 +118,19 @@ public final class ArchiveWriter {
     /** Removes only the oldest files, so that the rest has no gap. */
     private void expire(long expiredBefore) throws IOException {
         var files = directory.files();
+        long presentSecond = expiredBefore + policy.archiveRetention().toSeconds();
+        // A file with a date in the future expires together with the next file.
+        long lastExpired =
+                files.stream()
+                        .filter(file -> file.latestSecond() <= presentSecond)
+                        .takeWhile(file -> file.latestSecond() < expiredBefore)
+                        .mapToLong(ArchiveFile::last)
+                        .max()
+                        .orElse(0);
         long bytes =
                 files.stream().mapToLong(file -> directory.pathOf(file).toFile().length()).sum();
         for (var file : files) {
-            if (file.latestSecond() >= expiredBefore && bytes <= policy.maxArchiveBytes()) {
+            if (file.last() > lastExpired && bytes <= policy.maxArchiveBytes()) {
                 return;
             }
             bytes -= directory.pathOf(file).toFile().length();
@@ -166,7 +175,7 @@ public final class ArchiveWriter {
         if (reportedGaps.addAll(lost)) {
             history.journal()
                     .damageNotice()
-                    .report(
+                    .reportOnce(
                             "Every voter's archive has lost %d events, between the offsets %d and %d. Lists show EventsMissing in their place. The cluster's state is not affected."
                                     .formatted(
                                             lost.stream()

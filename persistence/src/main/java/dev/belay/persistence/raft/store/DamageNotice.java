@@ -7,45 +7,110 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last damage that a node found in the cluster log. It is kept in a file, so that a restart
+ * The latest damage that a node found in the cluster log. It is kept in a file, so that a restart
  * does not hide it. All methods block.
  */
 public record DamageNotice(Path file) {
     private static final Logger LOG = LoggerFactory.getLogger(DamageNotice.class);
     private static final Duration DISPLAY_TIME = Duration.ofDays(1);
+    private static final int MAX_FINDINGS = 8;
+
+    /** A failing drive may refuse the report of its own damage. Guarded by the class. */
+    private static final Map<Path, List<Finding>> UNSAVED = new HashMap<>();
+
+    private record Finding(Instant at, String description) {
+        static Stream<Finding> parse(String line) {
+            var parts = line.split(" ", 2);
+            try {
+                return Stream.of(new Finding(Instant.parse(parts[0]), parts[parts.length - 1]));
+            } catch (DateTimeParseException _) {
+                return Stream.empty();
+            }
+        }
+
+        boolean isRecent() {
+            return Duration.between(at, Instant.now()).abs().compareTo(DISPLAY_TIME) < 0;
+        }
+    }
 
     public static DamageNotice in(Path journalDirectory) {
-        return new DamageNotice(journalDirectory.resolve("last-damage"));
+        return new DamageNotice(
+                journalDirectory.toAbsolutePath().normalize().resolve("last-damage"));
     }
 
     public void report(String description) {
+        add(description, true);
+    }
+
+    /** Reports a loss that cannot be repaired, and that each start therefore finds again. */
+    public void reportOnce(String description) {
+        add(description, false);
+    }
+
+    /** Returns the descriptions that are less than a day old, newest first. */
+    public Optional<String> recent() {
+        return findings().stream()
+                .filter(Finding::isRecent)
+                .map(Finding::description)
+                .reduce((newer, older) -> newer + " " + older);
+    }
+
+    private void add(String description, boolean mayRecur) {
+        var added = new Finding(Instant.now(), description.replaceAll("\\R", " "));
         synchronized (DamageNotice.class) {
-            if (recent().equals(Optional.of(description))) {
-                return;
-            }
-            LOG.warn("Cluster log: {}", description);
-            try {
-                DurableFile.write(file, Instant.now() + " " + description);
-            } catch (IOException e) {
-                LOG.warn("Cannot write {}: {}", file, e.toString());
+            var known =
+                    findings().stream()
+                            .collect(
+                                    Collectors.partitioningBy(finding ->
+                                            finding.description().equals(added.description())));
+            if (known.getOrDefault(true, List.of()).stream()
+                    .noneMatch(finding -> finding.isRecent() || !mayRecur)) {
+                LOG.warn("Cluster log: {}", description);
+                save(
+                        Stream.concat(
+                                        Stream.of(added),
+                                        known.getOrDefault(false, List.of()).stream())
+                                .limit(MAX_FINDINGS)
+                                .toList());
             }
         }
     }
 
-    /** Returns the description, if it is less than a day old. */
-    public Optional<String> recent() {
+    private void save(List<Finding> findings) {
         try {
-            var parts = Files.readString(file).split(" ", 2);
-            var age = Duration.between(Instant.parse(parts[0]), Instant.now()).abs();
-            return Optional.of(parts[parts.length - 1])
-                    .filter(_ -> age.compareTo(DISPLAY_TIME) < 0);
-        } catch (IOException | DateTimeParseException _) {
-            return Optional.empty();
+            DurableFile.write(
+                    file,
+                    findings.stream()
+                            .map(finding -> finding.at() + " " + finding.description())
+                            .collect(Collectors.joining("\n")));
+            UNSAVED.remove(file);
+        } catch (IOException e) {
+            LOG.warn("Cannot write {}: {}", file, e.toString());
+            UNSAVED.put(file, findings);
+        }
+    }
+
+    private List<Finding> findings() {
+        synchronized (DamageNotice.class) {
+            return Optional.ofNullable(UNSAVED.get(file)).orElseGet(this::read);
+        }
+    }
+
+    private List<Finding> read() {
+        try {
+            return Files.readAllLines(file).stream().flatMap(Finding::parse).toList();
+        } catch (IOException _) {
+            return List.of();
         }
     }
 }
