@@ -82,8 +82,9 @@ final class LifecycleCommands {
         @Option(
                 names = "--setting",
                 paramLabel = "KEY=VALUE",
+                converter = SettingConverter.class,
                 description =
-                        "A setting for every node, such as belay.journal.checkpoint-events=20. Can be repeated.")
+                        "A setting for every node, such as belay.journal.checkpoint-events=20. Write a list as a JSON array. Can be repeated.")
         private List<String> settings = new ArrayList<>();
 
         @Option(names = "--replace", description = "Remove any existing lab with this name first.")

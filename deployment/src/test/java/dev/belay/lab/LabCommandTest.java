@@ -37,6 +37,10 @@ class LabCommandTest {
         "up --witnesses=-1, 0 to 5 witnesses",
         "up --witness 1, --witness",
         "up --name Lab, 20 lowercase letters",
+        "up --setting belay.journal, KEY=VALUE",
+        "up --setting a}b=1, KEY=VALUE",
+        "up --setting a.b=[1, JSON array",
+        "up --setting a.b=[1]c=2, JSON array",
         "up --timeout 0, positive integer",
         "logs alpha --lines=-1, positive integer",
         "vm web --memory 0, positive integer",
@@ -59,6 +63,18 @@ class LabCommandTest {
     void invalidArgumentExitsWithCode2AndListsValidValues(String args, String expectedMessage) {
         assertThat(runLab(args.split(" "))).isEqualTo(2);
         assertThat(err.toString()).contains(expectedMessage);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "a.b-c=20 | a.b-c = \"20\"",
+                "a=http://b/#${c}=\" | a = \"http://b/#${c}=\\\"\"",
+                "a=[1, \"b\"] | a = [1,\"b\"]"
+            })
+    void settingValueStaysText(String argument, String line) {
+        assertThat(new SettingConverter().convert(argument)).isEqualTo(line);
     }
 
     /**
