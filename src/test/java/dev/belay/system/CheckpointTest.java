@@ -278,6 +278,37 @@ class CheckpointTest {
     }
 
     @Test
+    void clockThatIsBehindTwiceExpiresNothing() throws IOException {
+        var policy = new TrimPolicy(10, Duration.ofDays(1), Duration.ofDays(400), 1 << 30);
+        open(directory);
+        for (int hour : List.of(0, -100_000, 1, 2)) {
+            addHours(hour, 1);
+            poll(policy, START.plus(Duration.ofHours(3)));
+        }
+
+        poll(policy, START.minus(Duration.ofDays(700)));
+
+        assertThat(log.archive().files().getFirst().first()).isEqualTo(1);
+    }
+
+    @Test
+    void expiredEventsAfterFileFromFutureAreNotReportedAsLost() throws IOException {
+        open(directory);
+        for (int hour : List.of(0, 20_000, 1, 2, 3, 4)) {
+            addHours(hour, 1);
+            poll(POLICY, START.plus(Duration.ofHours(5)));
+        }
+        var files = log.archive().files();
+        Files.delete(log.archive().pathOf(files.get(0)));
+        Files.delete(log.archive().pathOf(files.get(2)));
+
+        poll(POLICY, START.plus(Duration.ofHours(5)));
+
+        assertThat(log.archive().files()).contains(files.get(1)).doesNotContain(files.get(2));
+        assertThat(history.recentDamage()).isEmpty();
+    }
+
+    @Test
     void damagedEntitySnapshotIsRepairedFromAnotherVoter() throws IOException {
         open(directory);
         addHours(0, 2);

@@ -129,7 +129,7 @@ final class AgeBench implements Callable<Integer> {
                 hoursLeft -> {
                     if (HOURS_LEFT_AT_LAST_CHECKPOINTS.contains(hoursLeft)
                             || (hoursLeft > 0 && hoursLeft % (HOURS_PER_MONTH / 4) == 0)) {
-                        keeper.poll(Instant.now());
+                        keeper.poll(Instant.now().minus(Duration.ofHours(hoursLeft)));
                         keeper.problem()
                                 .ifPresent(problem -> {
                                     throw new LabException("trimming failed: " + problem);

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,7 +77,7 @@ public final class ArchiveWriter {
             }
         }
         if (hasWritten) {
-            expire(expiredBefore);
+            expire(now);
         }
         return header.get().offset();
     }
@@ -115,14 +116,18 @@ public final class ArchiveWriter {
         }
     }
 
+    /** Leaves out the files whose date is in the future. Such a file expires with the next one. */
+    private Stream<ArchiveFile> plausiblyDatedFiles(Instant now) {
+        long futureAfter = TrimPolicy.futureAfter(now, history.checkpoints().headers());
+        return directory.files().stream().filter(file -> file.latestSecond() <= futureAfter);
+    }
+
     /** Removes only the oldest files, so that the rest has no gap. */
-    private void expire(long expiredBefore) throws IOException {
+    private void expire(Instant now) throws IOException {
         var files = directory.files();
-        long presentSecond = expiredBefore + policy.archiveRetention().toSeconds();
-        // A file with a date in the future expires together with the next file.
+        long expiredBefore = policy.expiredBefore(now, history.checkpoints().headers());
         long lastExpired =
-                files.stream()
-                        .filter(file -> file.latestSecond() <= presentSecond)
+                plausiblyDatedFiles(now)
                         .takeWhile(file -> file.latestSecond() < expiredBefore)
                         .mapToLong(ArchiveFile::last)
                         .max()
@@ -158,17 +163,17 @@ public final class ArchiveWriter {
             for (var gap : gaps(1, trimmedTo)) {
                 isCertain &= fetch(gap, expiredBefore);
             }
-            expire(expiredBefore);
+            expire(now);
             if (isCertain) {
-                reportLostEvents(trimmedTo);
+                reportLostEvents(trimmedTo, now);
             }
         }
     }
 
     /** What precedes the oldest file may just have expired. */
-    private void reportLostEvents(long trimmedTo) {
+    private void reportLostEvents(long trimmedTo, Instant now) {
         var lost =
-                directory.files().stream()
+                plausiblyDatedFiles(now)
                         .limit(1)
                         .flatMap(oldest -> gaps(oldest.first(), trimmedTo).stream())
                         .toList();

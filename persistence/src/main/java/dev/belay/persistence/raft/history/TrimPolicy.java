@@ -60,4 +60,15 @@ public record TrimPolicy(
                         .reduce(now, BinaryOperator.minBy(Comparator.naturalOrder()));
         return earliest.minus(archiveRetention).getEpochSecond();
     }
+
+    /**
+     * Returns the epoch second after which a date is wrong. A clock that is briefly behind does not
+     * lower it.
+     */
+    static long futureAfter(Instant now, List<CheckpointHeader> headers) {
+        return headers.stream()
+                .map(CheckpointHeader::lastEventAt)
+                .reduce(now, BinaryOperator.maxBy(Comparator.naturalOrder()))
+                .getEpochSecond();
+    }
 }

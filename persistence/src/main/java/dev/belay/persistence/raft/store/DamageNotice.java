@@ -1,6 +1,7 @@
 package dev.belay.persistence.raft.store;
 
 import dev.belay.os.DurableFile;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,21 +26,31 @@ public record DamageNotice(Path file) {
     private static final Duration DISPLAY_TIME = Duration.ofDays(1);
     private static final int MAX_FINDINGS = 8;
 
-    /** A failing drive may refuse the report of its own damage. Guarded by the class. */
-    private static final Map<Path, List<Finding>> UNSAVED = new HashMap<>();
+    /**
+     * A failing drive may refuse the report of its own damage, and a corrected clock must not end
+     * it. Guarded by the class.
+     */
+    private static final Map<Path, List<Finding>> IN_MEMORY = new HashMap<>();
 
-    private record Finding(Instant at, String description) {
+    private record Finding(Instant at, String description, Optional<TimeMark> reportedAt) {
         static Stream<Finding> parse(String line) {
             var parts = line.split(" ", 2);
             try {
-                return Stream.of(new Finding(Instant.parse(parts[0]), parts[parts.length - 1]));
+                return Stream.of(
+                        new Finding(
+                                Instant.parse(parts[0]),
+                                parts[parts.length - 1],
+                                Optional.empty()));
             } catch (DateTimeParseException _) {
                 return Stream.empty();
             }
         }
 
         boolean isRecent() {
-            return Duration.between(at, Instant.now()).abs().compareTo(DISPLAY_TIME) < 0;
+            var age = Duration.between(at, Instant.now()).abs();
+            return reportedAt
+                    .map(mark -> !mark.isOlderThan(DISPLAY_TIME))
+                    .orElse(age.compareTo(DISPLAY_TIME) < 0);
         }
     }
 
@@ -49,12 +60,12 @@ public record DamageNotice(Path file) {
     }
 
     public void report(String description) {
-        add(description, true);
+        add(description, true, Instant.now());
     }
 
     /** Reports a loss that cannot be repaired, and that each start therefore finds again. */
     public void reportOnce(String description) {
-        add(description, false);
+        add(description, false, Instant.now());
     }
 
     /** Returns the descriptions that are less than a day old, newest first. */
@@ -65,8 +76,9 @@ public record DamageNotice(Path file) {
                 .reduce((newer, older) -> newer + " " + older);
     }
 
-    private void add(String description, boolean mayRecur) {
-        var added = new Finding(Instant.now(), description.replaceAll("\\R", " "));
+    void add(String description, boolean mayRecur, Instant now) {
+        var added =
+                new Finding(now, description.replaceAll("\\R", " "), Optional.of(TimeMark.now()));
         synchronized (DamageNotice.class) {
             var known =
                     findings().stream()
@@ -87,22 +99,21 @@ public record DamageNotice(Path file) {
     }
 
     private void save(List<Finding> findings) {
+        IN_MEMORY.put(file, findings);
         try {
             DurableFile.write(
                     file,
                     findings.stream()
                             .map(finding -> finding.at() + " " + finding.description())
                             .collect(Collectors.joining("\n")));
-            UNSAVED.remove(file);
         } catch (IOException e) {
             LOG.warn("Cannot write {}: {}", file, e.toString());
-            UNSAVED.put(file, findings);
         }
     }
 
     private List<Finding> findings() {
         synchronized (DamageNotice.class) {
-            return Optional.ofNullable(UNSAVED.get(file)).orElseGet(this::read);
+            return Optional.ofNullable(IN_MEMORY.get(file)).orElseGet(this::read);
         }
     }
 

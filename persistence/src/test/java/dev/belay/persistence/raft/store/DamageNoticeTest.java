@@ -28,6 +28,23 @@ class DamageNoticeTest {
     }
 
     @Test
+    void noticeSurvivesRestart() throws IOException {
+        notice().report("First.");
+        notice().report("Second.");
+
+        var restarted = new DamageNotice(Files.copy(notice().file(), directory.resolve("copy")));
+
+        assertThat(restarted.recent()).contains("Second. First.");
+    }
+
+    @Test
+    void correctedClockDoesNotEndNotice() {
+        notice().add("Lost.", false, Instant.EPOCH);
+
+        assertThat(notice().recent()).contains("Lost.");
+    }
+
+    @Test
     void keepsOnlyNewestFindings() {
         IntStream.range(0, 100).forEach(number -> notice().report(Integer.toString(number)));
 
