@@ -158,6 +158,8 @@ class PackageTest {
                         runs() { tr '\\0' ' ' </proc/$(cat /run/node.pid)/cmdline | grep -o 'belay/[^:]*/lib/belay-actors[^:]*'; }
                         timeout 100 bash -c 'until belay server list; do sleep 0.2; done'
                         belay vm create -f /usr/lib/belay/guest/vm.yaml --wait
+                        # A new cluster of 0.4.0 starts at an older cluster version, from which no update is allowed.
+                        timeout 100 bash -c 'until grep -sw ^4 /var/lib/belay/cluster-version; do belay update --finish; sleep 0.2; done'
 
                         dpkg --install /root/belay_*.deb
                         # The old version keeps running, and all of its files still exist.
