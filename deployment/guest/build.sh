@@ -95,6 +95,7 @@ assemble() {
   mkdir -p "$root"/{bin,sbin,dev,proc,sys,tmp,data}
   add_busybox "$root"
   gcc -std=gnu17 -Os -Wall -Wextra -Werror -static -s -o "$root/bin/guestd" "$here/guestd.c"
+  gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -s -o "$root/bin/memload" "$here/memload.c"
   install -m 755 "$here/init" "$root/init"
   add_modules "$root"
   add_mke2fs "$root"
@@ -116,4 +117,4 @@ fetch() {
   make_current "$belay_staging/guest" guest
 }
 
-cached "guest-$(cat "$here/build.sh" "$here/init" "$here/guestd.c" | sha256sum | cut -c 1-12)" "the test guest" "$@"
+cached "guest-$(cat "$here/build.sh" "$here/init" "$here"/*.c | sha256sum | cut -c 1-12)" "the test guest" "$@"
