@@ -19,6 +19,7 @@ main() {
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -o "$belay_staging/belay-links" "$here"/../links/{prober,path,route}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,writes,changes,trim}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-flash.so" "$here"/{flash,tpm}.c
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-deltas.so" "$here/deltas.c"
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -U_FORTIFY_SOURCE -o "$belay_staging/belay-header.so" "$here/header.c"
     # With builtins, the replacement for memcpy could be compiled into a call to itself.
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -fno-builtin -U_FORTIFY_SOURCE \

@@ -57,14 +57,37 @@ static bool has_capabilities(void) {
     return !*missing;
 }
 
-static bool drop_privileges(void) {
+// A JVM cannot be started through /proc/self/fd. If it lies below a private directory, as in a checkout, the process
+// keeps the right to search directories. Landlock still decides what it may read.
+static bool keep_search_capability(void) {
+    struct __user_cap_data_struct sets[2] = {{.effective = 1 << CAP_DAC_READ_SEARCH}};
+    sets[0].permitted = sets[0].inheritable = sets[0].effective;
+    return syscall(SYS_capset, &capability_header, sets) == 0
+        && prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, CAP_DAC_READ_SEARCH, 0, 0) == 0;
+}
+
+static bool is_public(const char *path) {
+    char part[PATH_MAX];
+    snprintf(part, sizeof part, "%s", path);
+    for (char *end = part + strlen(part); end && end > part; end = strrchr(part, '/')) {
+        struct stat file;
+        *end = 0;
+        if (stat(part, &file) != 0 || !(file.st_mode & (S_ISDIR(file.st_mode) ? S_IXOTH : S_IROTH))) return false;
+    }
+    return true;
+}
+
+static bool drop_privileges(bool keeps_search) {
     uid_t id = FIRST_USER + getpid();
     struct __user_cap_data_struct none[2] = {0};
     for (int bit = 0; prctl(PR_CAPBSET_READ, bit, 0, 0, 0) >= 0; bit++)
-        if (prctl(PR_CAPBSET_DROP, bit, 0, 0, 0) != 0) return failed("drop capabilities");
+        if (!(keeps_search && bit == CAP_DAC_READ_SEARCH) && prctl(PR_CAPBSET_DROP, bit, 0, 0, 0) != 0)
+            return failed("drop capabilities");
+    if (keeps_search) prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0);
     if (setgroups(0, NULL) != 0 || setresgid(GROUP, GROUP, GROUP) != 0 || setresuid(id, id, id) != 0)
         return failed("switch to an unprivileged user");
-    if (syscall(SYS_capset, &capability_header, none) != 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+    if (keeps_search && !keep_search_capability()) return failed("reach software in a private directory");
+    if ((!keeps_search && syscall(SYS_capset, &capability_header, none) != 0) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         return failed("drop capabilities");
     return true;
 }
@@ -167,6 +190,7 @@ static int filter_system_calls(void) {
         ON(prctl, LOAD(args[0]), JUMP(BPF_JEQ, PR_SET_PDEATHSIG, 0, 3),
                   LOAD(args[1]), JUMP(BPF_JEQ, SIGKILL, 1, 0), DENY(EPERM), ALLOW),
         // Unused, and common ways to attack the kernel.
+        ON(open_by_handle_at, DENY(EPERM)),
         ON(unshare, DENY(EPERM)),
         ON(setns, DENY(EPERM)),
         ON(bpf, DENY(EPERM)),
@@ -207,7 +231,7 @@ static bool hand_over(int broker, int listener) {
     return !error || failed("attach the broker");
 }
 
-const char *confine(const char *grants, const char *program, bool keeps_directory) {
+const char *confine(const char *grants, const char *program, bool keeps_directory, char *const *software) {
     static char path[PATH_MAX];
     if (!has_capabilities()) return NULL;
     snprintf(path, sizeof path, "%s", program);
@@ -215,14 +239,19 @@ const char *confine(const char *grants, const char *program, bool keeps_director
     int rules = file_rules(program, directory);
     if (rules < 0) return NULL;
     if (keeps_directory) allow(rules, AT_FDCWD, ".", PLAIN_FILES);
+    bool keeps_search = false;
+    for (; *software; software++) {
+        allow(rules, AT_FDCWD, *software, RUN);
+        keeps_search |= !is_public(*software);
+    }
     int broker = start_broker(grants);
     if (broker < 0) return failed("start the broker"), NULL;
-    if ((!keeps_directory && chdir("/") != 0) || !drop_privileges()) return NULL;
+    if ((!keeps_directory && chdir("/") != 0) || !drop_privileges(keeps_search)) return NULL;
     if (syscall(SYS_landlock_restrict_self, rules, 0) != 0) return failed("apply the Landlock rules"), NULL;
     int listener = filter_system_calls();
     if (listener < 0) return failed("install the seccomp filter"), NULL;
     if (!hand_over(broker, listener)) return NULL;
-    if (*program != '/' || access(program, X_OK) == 0) return close(directory), program;
+    if (*program != '/' || keeps_search || access(program, X_OK) == 0) return close(directory), program;
     // A checkout keeps QEMU below root's home directory, which the new user cannot enter.
     snprintf(path, sizeof path, "/proc/self/fd/%d%s", directory, strrchr(program, '/'));
     return path;

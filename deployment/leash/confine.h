@@ -9,7 +9,8 @@
 // Confines the calling process for good, and returns the path with which it can still execute `program`.
 // On failure, prints the reason and returns NULL. Clears the parent-death signal.
 // With `keeps_directory`, the process stays in its working directory and may create files there.
-const char *confine(const char *grants, const char *program, bool keeps_directory);
+// It may also read and run the paths in `software`, which ends with NULL.
+const char *confine(const char *grants, const char *program, bool keeps_directory, char *const *software);
 
 // Serves the parent process until it exits. Standard input is a socket on which the parent names its seccomp listener.
 int run_broker(const char *grants);

@@ -51,7 +51,7 @@ static const char usage[] =
     "usage: belay-leash --socket PATH --status PATH --deadline BOOTTIME_NS [--kill-budget MS] [--log PATH]\n"
     "                   [--lifeline ADDRESS:PORT] [--also-kill-group] [--confine GRANTS] [--directory PATH]\n"
     "                   (-- PROGRAM [ARGUMENT...] | --hold PID:START)\n"
-    "       belay-leash --confine GRANTS -- PROGRAM [ARGUMENT...]     (in the foreground, without a deadline)\n"
+    "       belay-leash --confine GRANTS [--software PATH]... -- PROGRAM [ARGUMENT...]   (in the foreground, no deadline)\n"
     "       belay-leash --tell SOCKET COMMAND...     (status, extend NS, wake NS, pause, pausable,\n"
     "                                                 pausable-for MS EPOCH FILE,\n"
     "                                                 killable, hurry, domain ID, arm NS, disarm, kill, expire)\n"
@@ -59,6 +59,9 @@ static const char usage[] =
 
 // What the command line asked for.
 static const char *socket_path, *status_path, *log_path = "/dev/null", *lifeline_address, *child_directory, *grants_path;
+enum { MOST_SOFTWARE = 8 };
+static char *software[MOST_SOFTWARE + 1];
+static int software_count;
 static int64_t kill_budget = 100 * 1000000LL;
 static bool kill_group;
 
@@ -275,7 +278,7 @@ static void become_child(pid_t leash, int report, char **program) {
         report_error(report, errno);
         _exit(127);
     }
-    const char *path = grants_path ? confine(grants_path, program[0], child_directory != NULL) : program[0];
+    const char *path = grants_path ? confine(grants_path, program[0], child_directory != NULL, software) : program[0];
     prctl(PR_SET_PDEATHSIG, SIGKILL); // only now: changing the user clears it
     if (getppid() != leash) _exit(127); // the leash died before the line above could matter
     if (path) execvp(path, program);
@@ -638,7 +641,7 @@ static int start(char **program) {
 }
 
 static int run_confined(char **program) {
-    const char *path = confine(grants_path, program[0], false);
+    const char *path = confine(grants_path, program[0], false, software);
     if (!path) return 1;
     execvp(path, program);
     fail("cannot run %s as an unprivileged user: %s", program[0], strerror(errno));
@@ -677,7 +680,10 @@ int main(int count, char **word) {
         else if (!strcmp(*word, "--lifeline")) lifeline_address = value(&word);
         else if (!strcmp(*word, "--confine")) grants_path = value(&word);
         else if (!strcmp(*word, "--directory")) child_directory = value(&word);
-        else if (!strcmp(*word, "--also-kill-group")) kill_group = true;
+        else if (!strcmp(*word, "--software")) {
+            if (software_count == MOST_SOFTWARE) fail("%s is given too often", "--software");
+            software[software_count++] = (char *)value(&word);
+        } else if (!strcmp(*word, "--also-kill-group")) kill_group = true;
         else if (!strcmp(*word, "--hold")) {
             if (sscanf(value(&word), "%d:%llu", &child, &child_start) != 2 || child < 2) fail("%s must be PID:START", "--hold");
         } else if (!strcmp(*word, "--deadline")) {
