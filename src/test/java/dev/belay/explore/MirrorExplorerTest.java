@@ -86,7 +86,7 @@ class MirrorExplorerTest {
                     Map.entry(Rule.MARK_FAILED_DISK_OUTDATED_FIRST, 1062L),
                     Map.entry(Rule.OUTDATED_DISK_STAYS_UNUSED, 3179L),
                     Map.entry(Rule.DISK_SYNC_BEFORE_LOCKSTEP, 0L),
-                    Map.entry(Rule.MARK_LOSER_DISK_OUTDATED, 39L),
+                    Map.entry(Rule.MARK_LOSER_DISK_OUTDATED, 45L),
                     Map.entry(Rule.BLOCK_LOSER_WRITES, 400L),
                     Map.entry(Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART, 24L),
                     Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 0L));

@@ -259,6 +259,7 @@ final class EnabledSteps {
         for (int vm = 0; vm < world.config.vms().size(); vm++) {
             for (var request : VmRequestKind.values()) {
                 if (request != VmRequestKind.CREATE
+                        && (world.config.convertsMirrors() || !request.isMigration())
                         && (world.config.hasPairs() || !request.requiresPairs())) {
                     add(Verb.REQUEST, vm, request.ordinal());
                 }

@@ -69,7 +69,11 @@ final class EntityRuntime {
                             entity.entityId.index(), (VmState) entity.state);
             var context =
                     new VmDecisionContext(
-                            world.wallTime(), world.nodeName(entity.node), world.view);
+                            world.wallTime(),
+                            world.nodeName(entity.node),
+                            world.view,
+                            List.of(),
+                            config.convertsMirrors());
             switch (VmStateMachine.decide(
                     state, context, overstateProofIfRuleDisabled(state, (VmInput) input))) {
                 case Decision.Accepted<VmEvent, VmAction>(var events, var actions) -> {
@@ -438,8 +442,13 @@ final class EntityRuntime {
                             entity.node,
                             new Message.CommandToNode(
                                     config.serverIndex(command.replicaId().server()), command));
+            // A timer may be late, and a delay below a tick would leave no room for faults.
             case VmAction.ScheduleBackOffEnd(var delay, var epoch) ->
-                    startTimer(entity, action, new VmInput.BackOffElapsed(epoch), delay);
+                    startTimer(
+                            entity,
+                            action,
+                            new VmInput.BackOffElapsed(epoch),
+                            Duration.ofSeconds(Math.ceilDiv(delay.toMillis(), 1000)));
             case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
                     startTimer(entity, action, new VmInput.SyncTimedOut(secondary), timeout);
             case VmAction.ScheduleHandOver(

@@ -34,9 +34,11 @@ final class EntityStateKeys {
             case VmState.Starting s -> new VmState.Starting(vm, s.replicaId());
             case VmState.Running s -> new VmState.Running(vm, s.replicaId());
             case VmState.Pairing s ->
-                    new VmState.Pairing(vm, s.replicaId(), s.candidate(), s.refusals());
+                    new VmState.Pairing(
+                            vm, s.replicaId(), s.candidate(), s.refusals(), s.firstStage());
             case VmState.Syncing s ->
-                    new VmState.Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
+                    new VmState.Syncing(
+                            vm, s.primary(), s.secondary(), s.stage(), s.percent(), s.mirrorStep());
             case VmState.Lockstep s -> new VmState.Lockstep(vm, s.primary(), s.secondary());
             case VmState.GoingSolo s -> new VmState.GoingSolo(vm, s.winner(), s.loser());
             case VmState.Stopping s ->

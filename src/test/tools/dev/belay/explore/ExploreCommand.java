@@ -135,6 +135,12 @@ public final class ExploreCommand implements Callable<Integer> {
                     "Truncate, delete, edit and roll back disk copies. Needs --mirrored or --level system.")
     private boolean withDamage;
 
+    @Option(
+            names = "--during-update",
+            description =
+                    "Drop the mirror for lockstep and migration, as while a node of the last release remains.")
+    private boolean duringUpdate;
+
     @Option(names = "--shared", description = "Use shared disks.")
     private boolean sharedDisks;
 
@@ -278,6 +284,7 @@ public final class ExploreCommand implements Callable<Integer> {
                 .withMirrors(mirrored)
                 .withMaintenance(withMaintenance)
                 .withDamage(withDamage)
+                .withConversions(!duringUpdate)
                 .withOperatorChanges(withOperatorChanges);
     }
 

@@ -200,6 +200,8 @@ final class HypervisorModel {
             case PendingWork.GoSolo goSolo -> new PairModel(world, server).goSolo(goSolo, outcome);
             case PendingWork.BorrowDisks borrowDisks ->
                     new PairModel(world, server).borrowMirrorDisks(borrowDisks, outcome);
+            case PendingWork.Convert convert ->
+                    new ConversionModel(world, server).advance(convert, outcome);
             case PendingWork.UndoSync undoSync ->
                     new PairModel(world, server).undoSync(undoSync, outcome);
         }

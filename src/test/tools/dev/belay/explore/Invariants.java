@@ -87,8 +87,8 @@ final class Invariants {
      */
     private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vmIndex) {
         var mirror =
-                state instanceof VmState.Running running
-                        ? running.vm().mirror()
+                state instanceof VmState.Running || state instanceof VmState.Syncing
+                        ? state.vm().mirror()
                         : Optional.<ReplicaId>empty();
         if (mirror.isPresent()
                 && world.diskCopies.isStale(

@@ -42,6 +42,7 @@ final class MirrorModel {
                 && !mirror.isSuspendedOrPaused()
                 && (mirror.role().equals(new QemuRole.Mirror(qemu.replicaId()))
                         || mirror.role().equals(new QemuRole.MirrorAwaitingGuest(qemu.replicaId()))
+                        || mirror.role().equals(new QemuRole.RetiringSecondary(qemu.replicaId()))
                         || mirror.role().equals(new QemuRole.MigrationReceived(qemu.replicaId())));
     }
 

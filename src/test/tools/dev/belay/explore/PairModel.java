@@ -41,18 +41,26 @@ final class PairModel {
         qemus = localServer.hypervisor.qemus;
     }
 
+    static PairAddress addressFor(PairPurpose purpose) {
+        return switch (purpose) {
+            case LOCKSTEP -> LOCKSTEP_ADDRESS;
+            case MIRROR -> MIRROR_ADDRESS;
+            case MIGRATION -> MIGRATION_ADDRESS;
+        };
+    }
+
     // Connectivity
 
-    private @Nullable QemuModel findOnAnyServer(ReplicaId replicaId) {
+    @Nullable QemuModel findOnAnyServer(ReplicaId replicaId) {
         var server = serverOf(replicaId);
         return server.poweredOn ? server.hypervisor.find(replicaId) : null;
     }
 
-    private ServerModel serverOf(ReplicaId replicaId) {
+    ServerModel serverOf(ReplicaId replicaId) {
         return world.servers[world.config.serverIndex(replicaId.server())];
     }
 
-    private boolean canReach(ReplicaId replicaId) {
+    boolean canReach(ReplicaId replicaId) {
         return world.areServersConnected(localServer.index, serverOf(replicaId).index);
     }
 
@@ -94,6 +102,8 @@ final class PairModel {
             case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.BorrowingDisks _ ->
                     !qemu.isSuspendedOrPaused();
             case QemuRole.SyncTarget _,
+                    QemuRole.RetiringSecondary _,
+                    QemuRole.BetweenMirrors _,
                     QemuRole.UnconfirmedSecondary _,
                     QemuRole.Secondary _,
                     QemuRole.Mirror _,
@@ -217,12 +227,7 @@ final class PairModel {
         var replicaId = work.replicaId();
         localServer.pendingWork.remove(work);
         int leaseExpiry = localServer.leaseExpiryFor(world, replicaId);
-        var address =
-                switch (work.purpose()) {
-                    case LOCKSTEP -> LOCKSTEP_ADDRESS;
-                    case MIRROR -> MIRROR_ADDRESS;
-                    case MIGRATION -> MIGRATION_ADDRESS;
-                };
+        var address = addressFor(work.purpose());
         var existingQemu = localServer.hypervisor.find(replicaId);
         if (existingQemu != null) {
             repurposeMirror(existingQemu, work);
@@ -434,9 +439,12 @@ final class PairModel {
             return false;
         }
         updateQemu(qemu.withRole(new QemuRole.Secondary(primary)));
-        world.diskCopies.markSynced(
-                localServer.index, world.config.vmIndex(replicaId.vm()), replicaId.epoch());
-        endSuspicion(replicaId);
+        int vmIndex = world.config.vmIndex(replicaId.vm());
+        // A converted mirror was not compared.
+        if (world.diskCopies.isIncomplete(localServer.index, vmIndex)) {
+            world.diskCopies.markSynced(localServer.index, vmIndex, replicaId.epoch());
+            endSuspicion(replicaId);
+        }
         return true;
     }
 
@@ -565,9 +573,11 @@ final class PairModel {
         var replicaId = work.replicaId();
         // Going solo cancels any sync in progress.
         localServer.pendingWork.removeIf(pending ->
-                pending instanceof PendingWork.Sync sync && sync.replicaId().equals(replicaId));
+                (pending instanceof PendingWork.Sync sync && sync.replicaId().equals(replicaId))
+                        || (pending instanceof PendingWork.Convert convert
+                                && convert.step().replicaId().equals(replicaId)));
         var qemu = localServer.hypervisor.find(replicaId);
-        if (qemu != null && !qemu.role().peer().filter(work.loser()::equals).isPresent()) {
+        if (qemu != null && !qemu.role().involves(work.loser())) {
             completeGoSolo(work);
             return;
         }

@@ -2,6 +2,7 @@ package dev.belay.explore;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.ExpectedCopy;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
@@ -10,8 +11,19 @@ import dev.belay.model.ReplicaId;
 sealed interface PendingWork {
     /** Returns whether a failure can leave a process or partial state behind. */
     default boolean canFailPartially() {
-        return this instanceof Launch || this instanceof PrepareSecondary || this instanceof Sync;
+        return this instanceof Launch
+                || this instanceof PrepareSecondary
+                || this instanceof Sync
+                || this instanceof Convert;
     }
+
+    default boolean isCopying() {
+        return (this instanceof Sync sync && sync.started())
+                || (this instanceof Convert convert && convert.started());
+    }
+
+    /** A step of a mirror's conversion. The primary's copy takes two stages. */
+    record Convert(VmAction.ConversionCommand step, boolean started) implements PendingWork {}
 
     record Reattach() implements PendingWork {}
 

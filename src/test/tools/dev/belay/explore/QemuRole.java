@@ -77,11 +77,19 @@ sealed interface QemuRole {
     /** A migration target that has received the guest. It waits for the command to resume. */
     record MigrationReceived(ReplicaId primary) implements QemuRole {}
 
+    /** A secondary that is becoming a mirror. It still replicates, but never takes over. */
+    record RetiringSecondary(ReplicaId primary) implements QemuRole {}
+
+    /** A guest that is paused until the cluster says which of two complete mirrors it keeps. */
+    record BetweenMirrors(ReplicaId mirror, ReplicaId newMirror) implements QemuRole {}
+
     QemuRole ALONE = new Alone();
 
     default Optional<ReplicaId> peer() {
         return switch (this) {
             case Alone _ -> Optional.empty();
+            case RetiringSecondary(var primary) -> Optional.of(primary);
+            case BetweenMirrors(var mirror, _) -> Optional.of(mirror);
             case SyncSource(var secondary) -> Optional.of(secondary);
             case UnconfirmedPrimary(var secondary) -> Optional.of(secondary);
             case Primary(var secondary) -> Optional.of(secondary);
@@ -110,7 +118,9 @@ sealed interface QemuRole {
     }
 
     default boolean isLockstepSecondary() {
-        return this instanceof UnconfirmedSecondary || this instanceof Secondary;
+        return this instanceof UnconfirmedSecondary
+                || this instanceof Secondary
+                || this instanceof RetiringSecondary;
     }
 
     default boolean needsMirrorToAcknowledgeWrites() {
@@ -122,7 +132,8 @@ sealed interface QemuRole {
     default boolean hasNoGuest() {
         return this instanceof SyncTarget
                 || this instanceof Mirror
-                || this instanceof MirrorAwaitingGuest;
+                || this instanceof MirrorAwaitingGuest
+                || this instanceof RetiringSecondary;
     }
 
     default boolean hasOpenedSharedDisks() {
@@ -134,7 +145,8 @@ sealed interface QemuRole {
      * cluster chooses the server on which the guest resumes.
      */
     default boolean isPausedForMigration() {
-        return this instanceof UnconfirmedMigrationSent
+        return this instanceof BetweenMirrors
+                || this instanceof UnconfirmedMigrationSent
                 || this instanceof MigrationSent
                 || this instanceof MigratedToDiskLender
                 || this instanceof MigrationReceived;
@@ -143,8 +155,14 @@ sealed interface QemuRole {
     default boolean isSyncedWith(ReplicaId secondary) {
         return (this instanceof Primary
                         || this instanceof Mirrored
-                        || this instanceof MigrationSent)
+                        || this instanceof MigrationSent
+                        || this instanceof BetweenMirrors)
                 && peer().filter(secondary::equals).isPresent();
+    }
+
+    default boolean involves(ReplicaId replica) {
+        return peer().filter(replica::equals).isPresent()
+                || (this instanceof BetweenMirrors(_, var newMirror) && newMirror.equals(replica));
     }
 
     default boolean isLockstepConfirmed() {
@@ -155,6 +173,9 @@ sealed interface QemuRole {
     default ReplicaState.PairRole persistedRole() {
         return switch (this) {
             case Alone _ -> new ReplicaState.Alone();
+            case RetiringSecondary(var primary) ->
+                    new ReplicaState.Secondary(primary, Optional.empty());
+            case BetweenMirrors(var mirror, _) -> new ReplicaState.Syncing(mirror, false);
             case SyncSource(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case UnconfirmedPrimary(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case Primary(var secondary) -> new ReplicaState.Syncing(secondary, false);

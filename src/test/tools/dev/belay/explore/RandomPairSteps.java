@@ -37,6 +37,9 @@ final class RandomPairSteps {
         } else if (roll < 75) {
             return linkStep(Verb.RESTORE_LINK);
         }
+        if (world.config.convertsMirrors() && roll < 79) {
+            return randomRequest();
+        }
         return random.nextInt(faultRarity) == 0 ? randomFault() : Optional.empty();
     }
 
@@ -50,7 +53,9 @@ final class RandomPairSteps {
      * slow on real servers.
      */
     boolean shouldDelay(PendingWork work) {
-        return (work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo)
+        return (work instanceof PendingWork.Sync
+                        || work.isCopying()
+                        || work instanceof PendingWork.GoSolo)
                 && random.nextInt(3) == 0;
     }
 
@@ -77,7 +82,9 @@ final class RandomPairSteps {
     private Optional<Step> randomRequest() {
         boolean usesMirrors = world.config.mirrored();
         var request =
-                switch (random.nextInt(5)) {
+                switch (random.nextInt(world.config.convertsMirrors() ? 9 : 5)) {
+                    case 5, 6 -> VmRequestKind.MIGRATE_TO_PEER;
+                    case 7, 8 -> VmRequestKind.MIGRATE_TO_THIRD_SERVER;
                     case 0 ->
                             usesMirrors
                                     ? VmRequestKind.PROTECT_SYSTEM

@@ -47,6 +47,7 @@ public final class Scenario {
         boolean mirrored = false;
         boolean localDisks = false;
         boolean damage = false;
+        boolean conversions = false;
         var level = ProtectionLevel.RESTART;
         var fenceAgent = "none";
         var disabledRules = new ArrayList<Rule>();
@@ -61,6 +62,7 @@ public final class Scenario {
                 case "local" -> localDisks = true;
                 case "mirrored" -> mirrored = true;
                 case "damage" -> damage = true;
+                case "conversions" -> conversions = true;
                 case "level" -> level = ProtectionLevel.valueOf(toConstantName(tokens[1]));
                 case "agent" -> fenceAgent = tokens[1];
                 case "off" -> disabledRules.add(Rule.parse(tokens[1]));
@@ -74,6 +76,7 @@ public final class Scenario {
                         .withMirrors(mirrored)
                         .withLocalDisks(localDisks)
                         .withDamage(damage)
+                        .withConversions(conversions)
                         .withMaintenance(
                                 commands.stream()
                                         .anyMatch(command ->
@@ -294,9 +297,7 @@ public final class Scenario {
             if (slowDiskServers.contains(server.name()) && isMergingOverlays(server, step.b())) {
                 return false;
             }
-            if (heldMessageKinds.contains("Copy")
-                    && server.pendingWork.get(step.b()) instanceof PendingWork.Sync sync
-                    && sync.started()) {
+            if (heldMessageKinds.contains("Copy") && server.pendingWork.get(step.b()).isCopying()) {
                 return false;
             }
             var outcome = nextStartOutcomes.get(server.name());

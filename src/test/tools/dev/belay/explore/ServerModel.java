@@ -454,7 +454,7 @@ final class ServerModel {
                     pendingWork.add(
                             new PendingWork.PrepareSecondary(
                                     replicaId, primary, purpose, history.expectedCopy()));
-            case ReplicaCommand.AwaitSync(var replicaId, var primary) -> {
+            case ReplicaCommand.AwaitSync(var replicaId, var primary, _) -> {
                 if (!pendingWork.contains(new PendingWork.AwaitSync(replicaId, primary))) {
                     pendingWork.add(new PendingWork.AwaitSync(replicaId, primary));
                 }
@@ -462,6 +462,13 @@ final class ServerModel {
             case ReplicaCommand.Sync(var replicaId, var secondary, var endpoint) ->
                     pendingWork.add(
                             new PendingWork.Sync(replicaId, secondary, endpoint.purpose(), false));
+            case ReplicaCommand.Convert(var step) -> {
+                // Each step replaces an earlier one, which would otherwise run out of order.
+                pendingWork.removeIf(work ->
+                        work instanceof PendingWork.Convert earlier
+                                && earlier.step().replicaId().equals(step.replicaId()));
+                pendingWork.add(new PendingWork.Convert(step, false));
+            }
             case ReplicaCommand.GoSolo(var replicaId, var loser) ->
                     pendingWork.add(new PendingWork.GoSolo(replicaId, loser));
             case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->

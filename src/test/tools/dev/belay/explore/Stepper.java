@@ -1,12 +1,15 @@
 package dev.belay.explore;
 
 import dev.belay.decision.Component;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.IncarnationInput;
 import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.EntityRuntime.AppendOutcome;
 import dev.belay.explore.Message.EntityId;
+import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -300,6 +303,20 @@ final class Stepper {
         if (kind == VmRequestKind.START_FROM_OUTDATED_COPY) {
             return new OutdatedCopyModel(world, entityRuntime).request(entity);
         }
+        if (kind.isMigration()) {
+            var state = (VmState) entity.state;
+            var used = ReplicaIds.all(state).stream().map(ReplicaId::server).toList();
+            var target =
+                    kind == VmRequestKind.MIGRATE_TO_PEER
+                            ? ReplicaIds.secondary(state).map(ReplicaId::server)
+                            : world.config.servers().stream()
+                                    .filter(server -> !used.contains(server))
+                                    .findFirst();
+            target.ifPresent(server ->
+                    entityRuntime.deliver(
+                            entity, new VmInput.Migrate(server), AppendOutcome.COMMITTED));
+            return target.isPresent();
+        }
         VmInput.Request input = kind.toInput(world.config.spec(world.config.vms().get(vm)));
         entityRuntime.deliver(entity, input, AppendOutcome.COMMITTED);
         return true;
@@ -428,6 +445,11 @@ final class Stepper {
         if (work instanceof PendingWork.AwaitSync awaitSync
                 && outcome == 0
                 && new PairModel(world, server).isAwaitingSync(awaitSync)) {
+            return false;
+        }
+        if (work instanceof PendingWork.Convert(VmAction.ConfirmConversion confirm, _)
+                && outcome == 0
+                && new ConversionModel(world, server).isAwaitingLockstep(confirm)) {
             return false;
         }
         server.hypervisor.complete(world, work, outcome);

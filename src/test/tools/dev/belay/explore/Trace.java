@@ -61,6 +61,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         text.append(" operator=").append(config.allowsOperatorChanges());
         text.append(" local=").append(config.hasLocalDisks());
         text.append(" damage=").append(config.allowsDamage());
+        text.append(" conversions=").append(config.convertsMirrors());
         text.append(" wall-jumps=").append(wallClockJumps);
         text.append(" at-rest=").append(checksLiveness);
         config.disabledRules().stream().sorted().forEach(rule -> text.append(" off=").append(rule));
@@ -121,6 +122,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                         Boolean.parseBoolean(settings.getOrDefault("operator", "false")),
                         Boolean.parseBoolean(settings.getOrDefault("local", "false")),
                         Boolean.parseBoolean(settings.getOrDefault("damage", "false")),
+                        Boolean.parseBoolean(settings.getOrDefault("conversions", "false")),
                         base.disabledRules());
         return new Trace(
                 config,

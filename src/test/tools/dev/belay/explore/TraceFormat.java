@@ -39,7 +39,8 @@ final class TraceFormat {
             case VmInput.SecondaryReady(var replicaId, _) -> name + " " + replicaId.epoch();
             case VmInput.SyncCompleted(_, var secondary, _) -> name + " " + secondary.epoch();
             case VmInput.SyncConfirmed(_, var secondary) -> name + " " + secondary.epoch();
-            case VmInput.SyncFailed(_, var secondary, var reason) ->
+            case VmInput.ConversionReport report -> name + " " + report.conversion();
+            case VmInput.SyncFailed(_, var secondary, var reason, _) ->
                     name + " " + secondary.epoch() + " (" + reason + ")";
             case VmInput.PeerLost(var replicaId, var peer, _) ->
                     name + " " + replicaId.epoch() + " of " + peer.epoch();
@@ -85,7 +86,8 @@ final class TraceFormat {
                     name
                             + describePlacement(ReplicaIds.current(vm))
                             + describePlacement(ReplicaIds.secondary(vm))
-                            + describeCandidate(vm);
+                            + describeCandidate(vm)
+                            + describeMirrorStep(vm);
             case ServerState.Live live -> name + " " + live.server().incarnation();
             case ServerState.Suspect suspect -> name + " " + suspect.server().incarnation();
             case ServerState.Fencing fencing -> name + " " + fencing.server().incarnation();
@@ -142,5 +144,13 @@ final class TraceFormat {
                     " goes to " + diskLender.epoch();
             case ReplicaState.GoingSolo(var loser, _, _) -> " leaves " + loser.epoch();
         };
+    }
+
+    private static String describeMirrorStep(VmState state) {
+        return state instanceof VmState.Syncing syncing
+                ? syncing.mirrorStep()
+                        .map(step -> ", %s for %s".formatted(step, syncing.purpose()))
+                        .orElse("")
+                : "";
     }
 }

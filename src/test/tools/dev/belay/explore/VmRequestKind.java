@@ -18,7 +18,13 @@ enum VmRequestKind {
     PROTECT_RESTART,
     PROTECT_SYSTEM,
     SWITCHOVER,
-    START_FROM_OUTDATED_COPY;
+    START_FROM_OUTDATED_COPY,
+    MIGRATE_TO_PEER,
+    MIGRATE_TO_THIRD_SERVER;
+
+    boolean isMigration() {
+        return this == MIGRATE_TO_PEER || this == MIGRATE_TO_THIRD_SERVER;
+    }
 
     /** Returns whether the request applies only to VMs that are replicated to a second server. */
     boolean requiresPairs() {
@@ -36,7 +42,7 @@ enum VmRequestKind {
             case PROTECT_RESTART -> new VmInput.SetProtectionLevel(ProtectionLevel.RESTART);
             case PROTECT_SYSTEM -> new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
             case SWITCHOVER -> new VmInput.Switchover();
-            case START_FROM_OUTDATED_COPY ->
+            case START_FROM_OUTDATED_COPY, MIGRATE_TO_PEER, MIGRATE_TO_THIRD_SERVER ->
                     throw new IllegalStateException("This request depends on the disk copies");
         };
     }

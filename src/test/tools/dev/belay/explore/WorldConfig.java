@@ -30,6 +30,7 @@ import java.util.Set;
  * @param allowsOperatorChanges whether an operator may change the lease duration and disable
  *     automatic failover
  * @param allowsDamage whether disk copies are stamped and judged, and may be damaged
+ * @param convertsMirrors false for a cluster that is being updated from the last release
  */
 @RecordBuilder
 public record WorldConfig(
@@ -46,6 +47,7 @@ public record WorldConfig(
         boolean allowsOperatorChanges,
         boolean hasLocalDisks,
         boolean allowsDamage,
+        boolean convertsMirrors,
         Set<Rule> disabledRules) {
     static final int VM_MEMORY_MIB = 1024;
     static final int SERVER_MEMORY_MIB = 8192;
@@ -97,6 +99,7 @@ public record WorldConfig(
                 false,
                 false,
                 false,
+                false,
                 disabledRules);
     }
 
@@ -114,6 +117,10 @@ public record WorldConfig(
 
     WorldConfig withDamage(boolean enabled) {
         return WorldConfigBuilder.builder(this).allowsDamage(enabled).build();
+    }
+
+    WorldConfig withConversions(boolean enabled) {
+        return WorldConfigBuilder.builder(this).convertsMirrors(enabled).build();
     }
 
     WorldConfig withMaintenance(boolean enabled) {

@@ -39,7 +39,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -310,10 +309,7 @@ public final class ClusterModel implements AutoCloseable {
     public boolean mayBeRunningVms(ServerName name) {
         return server(name).flatMap(ServerState::asLive).isPresent()
                 && projection.activeVms.values().stream()
-                        .flatMap(vm ->
-                                Stream.concat(
-                                        ReplicaIds.current(vm).stream(),
-                                        ReplicaIds.secondary(vm).stream()))
+                        .flatMap(vm -> ReplicaIds.all(vm).stream())
                         .anyMatch(replicaId -> replicaId.server().equals(name));
     }
 

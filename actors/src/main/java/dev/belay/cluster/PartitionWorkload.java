@@ -47,6 +47,6 @@ public final class PartitionWorkload extends Setup {
     }
 
     private static Stream<ReplicaId> replicaIds(VmState vm) {
-        return Stream.concat(ReplicaIds.current(vm).stream(), ReplicaIds.secondary(vm).stream());
+        return ReplicaIds.all(vm).stream();
     }
 }

@@ -13,7 +13,10 @@ public record RefusalReason(String text, Kind kind) {
         OTHER,
         /** The refusing server itself is in maintenance mode. */
         MAINTENANCE,
-        MEMORY
+        MEMORY,
+
+        /** The guest writes its memory faster than it can be sent, even when it is slowed down. */
+        BUSY_GUEST
     }
 
     public static RefusalReason other(String text) {

@@ -139,6 +139,43 @@ public sealed interface VmAction {
         }
     }
 
+    /** A step of a mirror's conversion. A server ignores it once it has seen a later conversion. */
+    sealed interface ConversionCommand extends ReplicaCommand {
+        Epoch conversion();
+    }
+
+    /**
+     * Prepares a mirror for its next role. The reply is {@link VmInput.ConversionPrepared} or
+     * {@link VmInput.ConversionFailed}.
+     */
+    record PrepareConversion(
+            ReplicaId replicaId,
+            ReplicaId primary,
+            Epoch conversion,
+            PairPurpose purpose,
+            VmSpec spec)
+            implements ConversionCommand {}
+
+    /**
+     * Instructs the primary to do its part. The reply is {@link VmInput.ConversionCompleted} or
+     * {@link VmInput.ConversionFailed}.
+     */
+    record StartConversion(
+            ReplicaId replicaId, ReplicaId peer, Epoch conversion, PairAddress address)
+            implements ConversionCommand {
+        /** Returns whether the disks are copied to a peer that will replace the current mirror. */
+        public boolean copiesToNewMirror() {
+            return conversion.equals(peer.epoch());
+        }
+    }
+
+    /**
+     * Tells the mirror that the primary has done its part. The reply is {@link
+     * VmInput.ConversionConfirmed}, or {@link VmInput.SyncConfirmed} from a new mirror.
+     */
+    record ConfirmConversion(ReplicaId replicaId, ReplicaId primary, Epoch conversion)
+            implements ConversionCommand {}
+
     /**
      * Instructs one replica of a pair (the winner) to continue without its peer (the loser). The
      * reply is {@link VmInput.SoloStarted}.

@@ -281,8 +281,32 @@ public sealed interface VmInput {
 
     /** The sync failed before the pair reached lockstep, and the primary runs alone again. */
     @WireName("RaiseFailed")
-    record SyncFailed(ReplicaId primary, ReplicaId secondary, @WireName("why") String reason)
-            implements PairNotification {}
+    record SyncFailed(
+            ReplicaId primary,
+            ReplicaId secondary,
+            @WireName("why") String reason,
+            @Since(5) RefusalReason.Kind kind)
+            implements PairNotification {
+        public SyncFailed(ReplicaId primary, ReplicaId secondary, String reason) {
+            this(primary, secondary, reason, RefusalReason.Kind.OTHER);
+        }
+    }
+
+    /** A reply to a {@link VmAction.ConversionCommand}. */
+    sealed interface ConversionReport extends PairNotification {
+        Epoch conversion();
+    }
+
+    record ConversionPrepared(Epoch conversion, PairAddress address) implements ConversionReport {}
+
+    record ConversionCompleted(Epoch conversion) implements ConversionReport {}
+
+    record ConversionConfirmed(Epoch conversion) implements ConversionReport {}
+
+    /** The replicas may be in any state between their old roles and the new ones. */
+    record ConversionFailed(
+            Epoch conversion, ReplicaId reporter, String reason, RefusalReason.Kind kind)
+            implements ConversionReport {}
 
     /**
      * A replica (the claimant) asks to continue alone, because it lost contact with its peer or

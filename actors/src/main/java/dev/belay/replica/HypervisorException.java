@@ -1,7 +1,7 @@
 package dev.belay.replica;
 
 /** Thrown when a hypervisor operation fails. The message is written for the operator. */
-public final class HypervisorException extends RuntimeException {
+public sealed class HypervisorException extends RuntimeException permits BusyGuestException {
     private final boolean retryableElsewhere;
     private final boolean neverRan;
     private final boolean rolledBack;

@@ -183,7 +183,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         }
 
         boolean isConnected() {
-            return receiving && peerReceiving;
+            return receiving && peerReceiving && !detector.hasReportedSilence();
         }
 
         MonitoredPair withHeartbeat(boolean acknowledged) {

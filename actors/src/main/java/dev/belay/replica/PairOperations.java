@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
@@ -65,6 +66,27 @@ public interface PairOperations {
             ReplicaId secondary,
             PairAddress address,
             BiConsumer<SyncStage, Integer> progressListener);
+
+    /**
+     * Gives a mirror its next role, without interrupting the writes to its disks (safety rule 53).
+     * For lockstep or a migration, it gets a QEMU. For {@link PairPurpose#MIRROR}, any QEMU loses
+     * the ability to run the guest, but stays until {@link #awaitSync}, because the primary's
+     * writes may still pass through it. That fails if a secondary has prepared its takeover.
+     */
+    CompletionStage<PairAddress> prepareConversion(VmAction.PrepareConversion command);
+
+    /**
+     * Does the primary's part of a conversion, after aborting any earlier one. Whatever the
+     * outcome, every write that the guest confirms to a client still reaches the mirror.
+     *
+     * <ul>
+     *   <li>Lockstep, migration: like {@link #sync}, but only the memory is copied.
+     *   <li>A new mirror: it receives the disks, and the guest is left paused.
+     *   <li>The recorded mirror: the guest runs, and writes directly to both storage daemons.
+     * </ul>
+     */
+    CompletionStage<Void> convert(
+            VmAction.StartConversion command, BiConsumer<SyncStage, Integer> progressListener);
 
     /**
      * Completes once {@code secondary} is in sync with its primary and this server has durably

@@ -1,6 +1,8 @@
 package dev.belay.replica;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.RefusalReason;
+import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaCommand;
@@ -17,6 +19,8 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.FutureFailures;
 import dev.belay.os.TimeMark;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -170,10 +174,15 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             case ReplicaCommand.Launch(var replicaId, var spec, var diskHistory) ->
                     launch(replicaId, spec, diskHistory);
             case ReplicaCommand.Prepare prepare -> prepareSecondary(prepare);
-            case ReplicaCommand.AwaitSync(var replicaId, var primary) ->
-                    awaitSync(replicaId, primary);
+            case ReplicaCommand.AwaitSync(var replicaId, var primary, var needsHeartbeat) ->
+                    awaitSync(
+                            replicaId,
+                            primary,
+                            needsHeartbeat,
+                            new ReplicaInput.SecondaryInSync(replicaId, primary));
             case ReplicaCommand.Sync(var replicaId, var secondary, var address) ->
                     sync(replicaId, secondary, address);
+            case ReplicaCommand.Convert(var step) -> convert(step);
             case ReplicaCommand.GoSolo(var replicaId, var loser) -> goSolo(replicaId, loser);
             case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->
                     borrowDisks(replicaId, mirror);
@@ -235,37 +244,98 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      * flow in both directions. If the report did not wait for heartbeats, a late first heartbeat
      * could split the new pair. Nothing is reported if the sync never completes.
      */
-    private void awaitSync(ReplicaId replicaId, ReplicaId primary) {
+    private void awaitSync(
+            ReplicaId replicaId, ReplicaId primary, boolean needsHeartbeat, ReplicaInput report) {
         var self = getContext().getSelf();
-        Runnable reportInSync =
-                () -> self.tell(new ReplicaInput.SecondaryInSync(replicaId, primary));
+        Runnable reportInSync = () -> self.tell(report);
         pairOperations
                 .awaitSync(replicaId, primary)
-                .thenRun(() ->
-                        heartbeats.tell(
-                                new PairHeartbeats.RunWhenConnected(
-                                        replicaId, primary, reportInSync)));
+                .thenRun(
+                        needsHeartbeat
+                                ? () ->
+                                        heartbeats.tell(
+                                                new PairHeartbeats.RunWhenConnected(
+                                                        replicaId, primary, reportInSync))
+                                : reportInSync);
+    }
+
+    private void convert(VmAction.ConversionCommand step) {
+        var id = step.conversion();
+        switch (step) {
+            case VmAction.PrepareConversion prepare ->
+                    reportWhenDone(
+                            step,
+                            pairOperations
+                                    .prepareConversion(prepare)
+                                    .thenApply(address ->
+                                            new VmInput.ConversionPrepared(id, address)));
+            case VmAction.StartConversion start ->
+                    reportWhenDone(
+                            step,
+                            pairOperations
+                                    .convert(
+                                            start,
+                                            progressListener(start.replicaId(), start.peer()))
+                                    .thenApply(_ -> new VmInput.ConversionCompleted(id)));
+            case VmAction.ConfirmConversion(var replicaId, var primary, _) ->
+                    awaitSync(
+                            replicaId,
+                            primary,
+                            true,
+                            new ReplicaInput.ConversionStepEnded(
+                                    step, new VmInput.ConversionConfirmed(id)));
+        }
+    }
+
+    private void reportWhenDone(
+            VmAction.ConversionCommand step, CompletionStage<VmInput.ConversionReport> work) {
+        getContext()
+                .pipeToSelf(
+                        work,
+                        (report, failure) ->
+                                new ReplicaInput.ConversionStepEnded(
+                                        step,
+                                        report != null
+                                                ? report
+                                                : new VmInput.ConversionFailed(
+                                                        step.conversion(),
+                                                        step.replicaId(),
+                                                        logAndDescribeFailure(
+                                                                step.replicaId(),
+                                                                "converted",
+                                                                failure),
+                                                        kindOf(failure))));
+    }
+
+    private BiConsumer<SyncStage, Integer> progressListener(
+            ReplicaId replicaId, ReplicaId secondary) {
+        var self = getContext().getSelf();
+        return (stage, percent) ->
+                self.tell(new ReplicaInput.SyncProgressed(replicaId, secondary, stage, percent));
+    }
+
+    private static RefusalReason.Kind kindOf(@Nullable Throwable failure) {
+        return unwrap(failure) instanceof BusyGuestException
+                ? RefusalReason.Kind.BUSY_GUEST
+                : RefusalReason.Kind.OTHER;
     }
 
     private void sync(ReplicaId replicaId, ReplicaId secondary, PairAddress address) {
-        var self = getContext().getSelf();
         getContext()
                 .pipeToSelf(
                         pairOperations.sync(
                                 replicaId,
                                 secondary,
                                 address,
-                                (stage, percent) ->
-                                        self.tell(
-                                                new ReplicaInput.SyncProgressed(
-                                                        replicaId, secondary, stage, percent))),
+                                progressListener(replicaId, secondary)),
                         (timings, failure) ->
                                 timings == null
                                         ? new ReplicaInput.SyncFailed(
                                                 replicaId,
                                                 secondary,
                                                 logAndDescribeFailure(replicaId, "synced", failure),
-                                                wasSyncRolledBack(failure))
+                                                wasSyncRolledBack(failure),
+                                                kindOf(failure))
                                         : new ReplicaInput.SyncCompleted(
                                                 replicaId, secondary, timings));
     }

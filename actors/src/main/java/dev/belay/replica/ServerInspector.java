@@ -90,6 +90,9 @@ public interface ServerInspector {
      */
     List<LockstepStatistics> lockstepStatistics();
 
+    /** Measures a running guest and the link, which takes about a second. */
+    CompletionStage<LockstepForecast> forecastLockstep(LockstepForecast.Request request);
+
     /**
      * Returns how far a guest's clock has fallen behind since the guest agent last set it. A value
      * is present only if the lag is at least a second and the agent has failed to correct it. This

@@ -24,6 +24,7 @@ import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
+import dev.belay.replica.LockstepForecast;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ServerInspector;
 import dev.belay.replica.SharedDiskCopy;
@@ -113,6 +114,21 @@ public final class ServerQueryHandler {
     }
 
     public record DiskCopyInspected(DiskCopyStatus status) implements Response {}
+
+    public record ForecastLockstep(
+            LockstepForecast.Request request, ActorRef<LockstepForecasted> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            context.inspector()
+                    .forecastLockstep(request)
+                    .whenComplete((forecast, _) ->
+                            replyTo.tell(new LockstepForecasted(Optional.ofNullable(forecast))));
+        }
+    }
+
+    /** Empty if the guest or the link could not be measured. */
+    public record LockstepForecasted(Optional<LockstepForecast> forecast) implements Response {}
 
     public record InspectSharedDisks(SharedDiskProbe probe, ActorRef<SharedDisksInspected> replyTo)
             implements ServerNode.Query {

@@ -1,5 +1,6 @@
 package dev.belay.vm;
 
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Failover;
 import dev.belay.decision.VmAction;
@@ -186,7 +187,11 @@ public final class VmEntity
         var view = environment.view();
         var decisionContext =
                 new VmDecisionContext(
-                        Instant.now(), environment.self().value(), view, unreportedFailoverSteps);
+                        Instant.now(),
+                        environment.self().value(),
+                        view,
+                        unreportedFailoverSteps,
+                        environment.supports(ClusterFeature.MIRROR_CONVERSION));
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
             lastNoOpTick =

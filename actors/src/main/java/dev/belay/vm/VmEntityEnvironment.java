@@ -1,5 +1,6 @@
 package dev.belay.vm;
 
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.shutdown.ClusterShutdown;
@@ -12,6 +13,8 @@ public interface VmEntityEnvironment {
     ServerName self();
 
     ClusterView view();
+
+    boolean supports(ClusterFeature feature);
 
     ClusterShutdown clusterShutdown();
 

@@ -59,6 +59,9 @@ public final class Samples {
 
     public static final VmSpec LOCKSTEP_SPEC = MIRROR_SPEC.withLevel(ProtectionLevel.SYSTEM);
 
+    /** Twice the guest's memory, QEMU itself, and its bitmaps. */
+    public static final int SECONDARY_MIB = 2 * MEMORY_MIB + 128 + 4;
+
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
     public static final PairAddress MIGRATION_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);
     public static final FencingProof POWER_OFF_PROOF =

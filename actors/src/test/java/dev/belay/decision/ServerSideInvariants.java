@@ -73,7 +73,7 @@ public final class ServerSideInvariants {
                             .as("epoch started twice or before it was persisted: " + description)
                             .isTrue();
                 }
-                case ReplicaCommand.AwaitSync(var replicaId, var primary) -> {
+                case ReplicaCommand.AwaitSync(var replicaId, var primary, _) -> {
                     assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(receivedAction(input))
                             .as(description)
@@ -101,6 +101,10 @@ public final class ServerSideInvariants {
                             .as("sync started before its epoch was persisted: " + description)
                             .isTrue();
                 }
+                case ReplicaCommand.Convert(var step) ->
+                        assertThat(activeReplicaId(before))
+                                .as(description)
+                                .contains(step.replicaId());
                 case ReplicaCommand.BorrowDisks(var replicaId, var mirror) -> {
                     assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(before.phase())

@@ -563,7 +563,7 @@ class WalkTest {
             int memoryMiB =
                     random.nextBoolean()
                             ? currentSpec.memoryMiB()
-                            : MEMORY_MIB * (1 + random.nextInt(2));
+                            : MEMORY_MIB + MEMORY_MIB / 2 * random.nextInt(2);
             return new VmInput.ChangeSpec(
                     currentSpec
                             .withMemoryMiB(memoryMiB)

@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
@@ -95,5 +96,16 @@ final class FakePairOperations implements PairOperations {
     @Override
     public boolean isInRestartGracePeriod(ReplicaId replica) {
         return false;
+    }
+
+    @Override
+    public CompletionStage<PairAddress> prepareConversion(VmAction.PrepareConversion command) {
+        return unsupported();
+    }
+
+    @Override
+    public CompletionStage<Void> convert(
+            VmAction.StartConversion command, BiConsumer<SyncStage, Integer> progress) {
+        return unsupported();
     }
 }

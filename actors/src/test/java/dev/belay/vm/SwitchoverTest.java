@@ -3,6 +3,7 @@ package dev.belay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.Decision;
 import dev.belay.decision.QemuInfo;
@@ -175,6 +176,11 @@ class SwitchoverTest {
         @Override
         public ClusterShutdown clusterShutdown() {
             return ClusterShutdown.NONE;
+        }
+
+        @Override
+        public boolean supports(ClusterFeature feature) {
+            return true;
         }
 
         @Override

@@ -3,6 +3,7 @@ package dev.belay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -100,6 +101,11 @@ class VmEntityTest {
         @Override
         public ClusterShutdown clusterShutdown() {
             return shutdown;
+        }
+
+        @Override
+        public boolean supports(ClusterFeature feature) {
+            return true;
         }
 
         @Override

@@ -74,6 +74,7 @@ final class KnownKeys {
         register(new MebibytesSetting(), "server.memory-mib");
         register(new IntegerSetting(10, 1_000_000), "journal.checkpoint-events");
         register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");
+        register(new IntegerSetting(0, 99), "qemu.max-throttle");
         register(
                 SettingType.onOrOff(),
                 "detour.allowed",

@@ -277,12 +277,13 @@ public final class NodeSettings {
                 duration("lease.shared-disk-pause"),
                 QemuSettings.DEFAULT_TIMEOUT,
                 PairSettings.of(
-                        duration("lockstep.checkpoint-delay"),
-                        checkpointDelayBounds(),
-                        duration("lockstep.latency-budget"),
-                        mirrorHeartbeatTimeout(),
-                        lockstepHeartbeatTimeout(),
-                        preflightCacheDir()),
+                                duration("lockstep.checkpoint-delay"),
+                                checkpointDelayBounds(),
+                                duration("lockstep.latency-budget"),
+                                mirrorHeartbeatTimeout(),
+                                lockstepHeartbeatTimeout(),
+                                preflightCacheDir())
+                        .withMaxThrottlePercent(intValue("qemu.max-throttle")),
                 new ConfinementSettings(isEnabled("qemu.confine"), pathsHiddenFromQemu()),
                 storage(),
                 Optional.of(dataDir().resolve("copy-counters")));

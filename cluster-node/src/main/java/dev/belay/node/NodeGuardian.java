@@ -7,9 +7,11 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.beacon.Beacons;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ServerFailureDetector;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.model.Incarnation;
 import dev.belay.persistence.kryo.KryoSerializer;
@@ -106,6 +108,11 @@ final class NodeGuardian {
                             context.getSystem(),
                             settings.nodeDirectory(),
                             model,
+                            feature ->
+                                    feature.isAvailableAt(
+                                            JournalExtension.get(context.getSystem())
+                                                    .journal()
+                                                    .clusterVersion()),
                             settings.leaseTerms().expiryWait(),
                             settings.duration("calm.cool-down"),
                             fenceAgent,
@@ -193,7 +200,10 @@ final class NodeGuardian {
                                         (vm, input) -> {
                                             if (slowPeers.shouldForward(input)) {
                                                 entityRef(sharding, VmEntity.KEY, vm.value())
-                                                        .tell(new VmEntity.DeliverInput(input));
+                                                        .tell(
+                                                                new VmEntity.DeliverInput(
+                                                                        forClusterVersion(
+                                                                                input, wiring)));
                                             }
                                         },
                                         onPeerLost ->
@@ -256,5 +266,12 @@ final class NodeGuardian {
     private static <M> EntityRef<M> entityRef(
             ClusterSharding sharding, EntityTypeKey<M> key, String id) {
         return sharding.entityRefFor(key, id);
+    }
+
+    private static VmInput forClusterVersion(VmInput input, Wiring wiring) {
+        return input instanceof VmInput.SyncFailed(var primary, var secondary, var reason, _)
+                        && !wiring.supports(ClusterFeature.DECLINED_COPIES)
+                ? new VmInput.SyncFailed(primary, secondary, reason)
+                : input;
     }
 }

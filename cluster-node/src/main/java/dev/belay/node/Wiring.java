@@ -6,6 +6,7 @@ import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.ServerFailureDetector;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerAction;
@@ -40,6 +41,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -61,6 +63,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final ActorSystem<?> system;
     private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
+    private final Predicate<ClusterFeature> isSupported;
     private final Duration localLeaseExpiryWait;
     private final Duration quarantineCoolDown;
     private final FenceAgent fenceAgent;
@@ -77,6 +80,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             ActorSystem<?> system,
             NodeDirectory nodeDirectory,
             ClusterModel model,
+            Predicate<ClusterFeature> isSupported,
             Duration localLeaseExpiryWait,
             Duration quarantineCoolDown,
             FenceAgent fenceAgent,
@@ -85,6 +89,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         this.system = system;
         this.nodeDirectory = nodeDirectory;
         this.model = model;
+        this.isSupported = isSupported;
         this.localLeaseExpiryWait = localLeaseExpiryWait;
         this.quarantineCoolDown = quarantineCoolDown;
         this.fenceAgent = fenceAgent;
@@ -100,6 +105,11 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     @Override
     public long lastSequenceNr(String persistenceId) {
         return model.lastSequenceNr(persistenceId);
+    }
+
+    @Override
+    public boolean supports(ClusterFeature feature) {
+        return isSupported.test(feature);
     }
 
     @Override

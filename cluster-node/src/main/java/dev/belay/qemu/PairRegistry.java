@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.status.Concern;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -114,6 +115,28 @@ final class PairRegistry {
         return member;
     }
 
+    /** Stores a paired replica's next role, and returns the member that now monitors it. */
+    PairMember replace(PairMember member, PairState state) throws IOException {
+        var replica = member.replica();
+        member.handOver(() -> {
+            state.write(replica.files());
+            register(replica, state);
+        });
+        var successor = find(replica.replicaId()).orElseThrow();
+        if (!state.isSecondary()
+                && !member.state().isSecondary()
+                && member.state().peer().equals(state.peer())) {
+            successor.peerLossHandler().inheritLoss(member.peerLossHandler());
+        }
+        return successor;
+    }
+
+    PairMember require(ReplicaId replicaId) {
+        return find(replicaId)
+                .orElseThrow(
+                        () -> new HypervisorException(replicaId + " has left its pair.", false));
+    }
+
     private void onMirroredDiskStallChanged(boolean stalled) {
         if (stalled) {
             members.values().forEach(PairMember::onLocalDiskUnresponsive);
@@ -203,7 +226,9 @@ final class PairRegistry {
         if (member != null && member.state().isLockstep()) {
             member.peerLossHandler().onPeerUnresponsive();
         }
-        return member == null || !member.state().secondaryAddress().isMirror();
+        return member == null
+                || !(member.state().secondaryAddress().isMirror()
+                        || member.state().stage() == PairState.Stage.MIRRORING);
     }
 
     /** Returns whether the replica runs in lockstep or is syncing for lockstep. Thread-safe. */
@@ -270,5 +295,10 @@ final class PairRegistry {
     void dissolve(PairMember member) throws IOException {
         member.becomeStandalone();
         members.remove(member.replica().replicaId(), member);
+    }
+
+    /** Thread-safe. */
+    List<Concern> stallConcerns() {
+        return members.values().stream().flatMap(member -> member.stallConcern().stream()).toList();
     }
 }

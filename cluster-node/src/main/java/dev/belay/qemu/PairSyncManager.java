@@ -26,6 +26,7 @@ import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncThrottle;
 import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.qemu.watchdog.Watchdog;
+import dev.belay.replica.BusyGuestException;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -39,6 +40,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,6 +69,9 @@ final class PairSyncManager {
     /** Keyed by secondary, because a secondary normally takes part in only one sync. */
     private final Map<ReplicaId, Sync> syncs = new ConcurrentHashMap<>();
 
+    /** The latest conversion of each primary, until it has ended. */
+    private final Map<ReplicaId, Sync> conversions = new ConcurrentHashMap<>();
+
     /** Secondaries whose pair has been dissolved. Such a secondary must never be synced again. */
     private final Set<ReplicaId> retiredSecondaries = ConcurrentHashMap.newKeySet();
 
@@ -83,6 +88,10 @@ final class PairSyncManager {
         this.leaseDeadlineLookup = leaseDeadlineLookup;
     }
 
+    LinkMeter linkMeter() {
+        return linkMeter;
+    }
+
     /** A running or finished sync. Stopping the VM or dissolving the pair aborts it. */
     static final class Sync {
         private final ReplicaId primary;
@@ -90,6 +99,7 @@ final class PairSyncManager {
         private final CompletableFuture<List<Timing>> result = new CompletableFuture<>();
         private final CopyTimeEstimator timeEstimator = new CopyTimeEstimator();
         private volatile boolean aborted;
+        private volatile boolean superseded;
 
         private Sync(ReplicaId primary, ReplicaId secondary) {
             this.primary = primary;
@@ -108,9 +118,16 @@ final class PairSyncManager {
             return result;
         }
 
-        private void throwIfAborted() {
-            if (aborted) {
+        void throwIfAborted() {
+            if (aborted || superseded) {
                 throw new HypervisorException("canceled by a newer request", false);
+            }
+        }
+
+        /** A later conversion waits for a switchover, whose outcome it could not tell otherwise. */
+        void throwIfAbortedDuringSwitchover() {
+            if (aborted) {
+                throwIfAborted();
             }
         }
     }
@@ -139,6 +156,29 @@ final class PairSyncManager {
         return syncs.putIfAbsent(secondary, sync) == null ? Optional.of(sync) : Optional.empty();
     }
 
+    /**
+     * Registers a conversion, which the caller must run, and ends the previous one. Thread-safe.
+     */
+    Sync registerConversion(ReplicaId primary, ReplicaId peer) {
+        var conversion = new Sync(primary, peer);
+        var previous = conversions.put(primary, conversion);
+        if (previous != null) {
+            previous.superseded = true;
+        }
+        var _ = conversion.result.whenComplete((_, _) -> conversions.remove(primary, conversion));
+        return conversion;
+    }
+
+    /** Thread-safe. */
+    void abortConversion(ReplicaId primary) {
+        Optional.ofNullable(conversions.get(primary))
+                .ifPresent(conversion -> conversion.aborted = true);
+    }
+
+    private List<Sync> syncsAndConversions() {
+        return Stream.concat(syncs.values().stream(), conversions.values().stream()).toList();
+    }
+
     private boolean isBorrowingMirrorDisks(ReplicaId primary) {
         return pairs.find(primary).filter(PairMember::isBorrowingMirrorDisks).isPresent();
     }
@@ -159,7 +199,7 @@ final class PairSyncManager {
      */
     Map<VmName, Duration> remainingTimes() {
         var remainingTimes = new HashMap<VmName, Duration>();
-        for (var sync : syncs.values()) {
+        for (var sync : syncsAndConversions()) {
             if (!sync.result.isDone()) {
                 sync.timeEstimator
                         .remainingTime()
@@ -172,7 +212,7 @@ final class PairSyncManager {
     /** Returns the progress of the running syncs and migrations. Thread-safe. */
     Map<VmName, TransferProgress> transfers() {
         var transfers = new HashMap<VmName, TransferProgress>();
-        for (var sync : syncs.values()) {
+        for (var sync : syncsAndConversions()) {
             if (!sync.result.isDone()) {
                 transfers.put(sync.primary.vm(), sync.timeEstimator.progress());
             }
@@ -190,14 +230,14 @@ final class PairSyncManager {
 
     /** Signals the VM's syncs up to the given epoch to abort. Thread-safe. */
     void abort(VmName vm, Epoch maxEpoch) {
-        syncs.values().stream()
+        syncsAndConversions().stream()
                 .filter(sync ->
                         sync.primary.vm().equals(vm) && !sync.primary.epoch().isAfter(maxEpoch))
                 .forEach(sync -> sync.aborted = true);
     }
 
     void abortAll() {
-        syncs.values().forEach(sync -> sync.aborted = true);
+        syncsAndConversions().forEach(sync -> sync.aborted = true);
     }
 
     /**
@@ -211,6 +251,25 @@ final class PairSyncManager {
             SyncTicket ticket,
             BiConsumer<SyncStage, Integer> progressListener)
             throws IOException {
+        return withContext(
+                sync,
+                address,
+                ticket,
+                progressListener,
+                syncContext -> run(sync, replica, address, syncContext));
+    }
+
+    interface Work {
+        List<Timing> run(SyncContext context) throws IOException;
+    }
+
+    List<Timing> withContext(
+            Sync sync,
+            PairAddress address,
+            SyncTicket ticket,
+            BiConsumer<SyncStage, Integer> progressListener,
+            Work work)
+            throws IOException {
         try (var throttle =
                 new SyncThrottle(
                         linkMeter,
@@ -218,10 +277,7 @@ final class PairSyncManager {
                         pairs::isAnyPairOverBudget,
                         address.purpose() == PairPurpose.MIGRATION,
                         activeSyncs)) {
-            return run(
-                    sync,
-                    replica,
-                    address,
+            return work.run(
                     new SyncContext(progressListener, sync.timeEstimator, ticket, throttle));
         }
     }
@@ -305,6 +361,7 @@ final class PairSyncManager {
                     new LockstepSync(
                                     settings,
                                     member,
+                                    address,
                                     abortCheck,
                                     syncContext.withProgressListener((stage, percent) -> {
                                         if (stage == SyncStage.LOCKSTEP) {
@@ -312,7 +369,7 @@ final class PairSyncManager {
                                         }
                                         syncContext.reportProgress(stage, percent);
                                     }))
-                            .run();
+                            .syncDisksAndMemory();
             completeSync(member, PairState.Stage.LOCKSTEP_PRIMARY);
             return timings;
         } catch (IOException | RuntimeException e) {
@@ -376,8 +433,7 @@ final class PairSyncManager {
         }
     }
 
-    private HypervisorException rollBackAfterFailure(
-            PairMember member, Sync sync, Exception cause) {
+    private RuntimeException rollBackAfterFailure(PairMember member, Sync sync, Exception cause) {
         log.warn("{} could not sync with {}", sync.primary, sync.secondary, cause);
         var message =
                 sync.primary
@@ -400,6 +456,9 @@ final class PairSyncManager {
                                     + ". Belay will retry. If the guest is not responding, stop and start the VM.",
                             true)
                     .withRollbackFailed();
+        }
+        if (cause instanceof BusyGuestException declined) {
+            return declined;
         }
         return new HypervisorException(
                 message

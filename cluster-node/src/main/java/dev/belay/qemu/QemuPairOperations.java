@@ -2,6 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
@@ -10,6 +11,8 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.replica.ChangeTracker;
+import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncTicket;
@@ -41,6 +44,8 @@ final class QemuPairOperations implements PairOperations {
     private final PairRegistry pairs;
     private final PairSyncManager syncManager;
     private final SoloTransition soloTransition;
+    private final MirrorConverter mirrorConverter;
+    private final PrimaryConverter primaryConverter;
 
     QemuPairOperations(
             HypervisorContext context,
@@ -60,6 +65,10 @@ final class QemuPairOperations implements PairOperations {
                         pairs,
                         syncManager,
                         context.leases()::requireValidDeadline);
+        this.mirrorConverter = new MirrorConverter(context, launcher, pairs);
+        this.primaryConverter =
+                new PrimaryConverter(
+                        context.settings(), context.packetFilter(), pairs, soloTransition);
     }
 
     @Override
@@ -144,12 +153,21 @@ final class QemuPairOperations implements PairOperations {
             var spec = replica.spec().withCdroms(currentSpec.cdroms()).withNics(currentSpec.nics());
             context.specCheck().requireRunnable(context.diskCopies().withoutUnneededImages(spec));
             replica.saveManifest(replica.manifest().withSpec(spec));
+            // The other copy's disk has failed, so it may differ anywhere when it returns.
+            boolean isLost = replica.copy().checkNow().verdict().isLost();
+            for (var map : ChangeTracker.mapsOf(context.settings(), spec).values()) {
+                if (isLost) {
+                    map.delete();
+                } else {
+                    map.forgetPoints();
+                }
+            }
             mirror.setSecondaryAddress(
                     launcher.newStartSequence(
                                     replica,
                                     attempt,
                                     context.installations().forPeerOf(primary, purpose, spec))
-                            .startTargetOnMirror(context.tapNames().taps(spec)));
+                            .startQemuOnMirror(purpose, context.tapNames().taps(spec)));
         } else {
             // Terminate the target QEMU before storing the new address. Once that address is
             // stored, the replica counts as a plain mirror, and nothing would clean up a leftover
@@ -169,20 +187,84 @@ final class QemuPairOperations implements PairOperations {
             BiConsumer<SyncStage, Integer> progressListener) {
         syncManager
                 .tryRegister(primary, secondary)
-                .ifPresent(sync ->
-                        context.workQueue()
-                                .submit(
-                                        "sync " + primary,
-                                        primary.vm(),
-                                        () -> runSync(sync, address, progressListener))
-                                .whenComplete((timings, failure) -> {
-                                    if (failure == null) {
-                                        sync.result().complete(timings);
-                                    } else {
-                                        sync.result().completeExceptionally(failure);
-                                    }
-                                }));
+                .ifPresent(sync -> submit(sync, () -> runSync(sync, address, progressListener)));
         return syncManager.resultOf(secondary);
+    }
+
+    private void submit(PairSyncManager.Sync sync, VmWorkQueue.Task<List<Timing>> work) {
+        context.workQueue()
+                .submit("sync " + sync.primary(), sync.primary().vm(), work)
+                .whenComplete((timings, failure) -> {
+                    if (failure == null) {
+                        sync.result().complete(timings);
+                    } else {
+                        sync.result().completeExceptionally(failure);
+                    }
+                });
+    }
+
+    @Override
+    public CompletionStage<PairAddress> prepareConversion(VmAction.PrepareConversion command) {
+        var spec = context.images().paths().resolve(command.spec());
+        return launcher.submit(
+                "convert " + command.replicaId(),
+                command.replicaId(),
+                attempt -> {
+                    requireLockstepSupport(spec, command.purpose());
+                    return mirrorConverter.prepare(command, spec, attempt);
+                });
+    }
+
+    @Override
+    public CompletionStage<Void> convert(
+            VmAction.StartConversion command, BiConsumer<SyncStage, Integer> progressListener) {
+        var sync = syncManager.registerConversion(command.replicaId(), command.peer());
+        submit(
+                sync,
+                () -> {
+                    var replica = context.replicas().requireRunning(command.replicaId());
+                    var address = command.address();
+                    requireTransferable(replica, command.peer(), address);
+                    new ReplicaAccess(context.settings(), replica).allowPeer(address);
+                    try (var ticket =
+                            SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
+                        return syncManager.withContext(
+                                sync,
+                                address,
+                                ticket,
+                                progressListener,
+                                syncContext -> primaryConverter.run(command, sync, syncContext));
+                    }
+                });
+        return sync.result()
+                .thenAccept(timings ->
+                        log.info(
+                                "{} has done its part of conversion {}: {}",
+                                command.replicaId(),
+                                command.conversion(),
+                                timings));
+    }
+
+    private void requireTransferable(Replica replica, ReplicaId secondary, PairAddress address)
+            throws IOException {
+        if (address.isMirror()) {
+            return;
+        }
+        requireLockstepSupport(replica.spec(), address.purpose());
+        if (address.purpose() == PairPurpose.LOCKSTEP) {
+            LockstepRepairs.requireFlashRepairIfNeeded(replica);
+        }
+        replica.cdDrives()
+                .replicationObstacle()
+                .or(replica.libvirt()::externalChangeWarning)
+                .ifPresent(reason -> {
+                    // The running guest differs from its specification, so a secondary built
+                    // from the specification would not match it.
+                    throw new HypervisorException(reason, false);
+                });
+        if (replica.spec().adopted().isEmpty()) {
+            prober.requireCompatibleWithSecondary(replica, secondary, address.purpose());
+        }
     }
 
     private List<Timing> runSync(
@@ -191,23 +273,7 @@ final class QemuPairOperations implements PairOperations {
             BiConsumer<SyncStage, Integer> progressListener)
             throws IOException {
         var replica = context.replicas().requireRunning(sync.primary());
-        if (!address.isMirror()) {
-            requireLockstepSupport(replica.spec(), address.purpose());
-            if (address.purpose() == PairPurpose.LOCKSTEP) {
-                LockstepRepairs.requireFlashRepairIfNeeded(replica);
-            }
-            replica.cdDrives()
-                    .replicationObstacle()
-                    .or(replica.libvirt()::externalChangeWarning)
-                    .ifPresent(reason -> {
-                        // The running guest differs from its specification, so a secondary built
-                        // from the specification would not match it.
-                        throw new HypervisorException(reason, false);
-                    });
-            if (replica.spec().adopted().isEmpty()) {
-                prober.requireCompatibleWithSecondary(replica, sync.secondary(), address.purpose());
-            }
-        }
+        requireTransferable(replica, sync.secondary(), address);
         var access = new ReplicaAccess(context.settings(), replica);
         access.allowPeer(address);
         try (var queueTicket =
@@ -222,12 +288,21 @@ final class QemuPairOperations implements PairOperations {
 
     @Override
     public CompletionStage<Void> awaitSync(ReplicaId secondary, ReplicaId primary) {
-        return pairs.confirmSync(secondary, primary);
+        if (!mirrorConverter.hasUnusedQemu(secondary)) {
+            return pairs.confirmSync(secondary, primary);
+        }
+        return context.workQueue()
+                .submitVoid(
+                        "remove the QEMU of " + secondary,
+                        secondary.vm(),
+                        () -> mirrorConverter.removeUnusedQemu(secondary))
+                .thenCompose(_ -> pairs.confirmSync(secondary, primary));
     }
 
     @Override
     public CompletionStage<List<Timing>> goSolo(ReplicaId winner, ReplicaId loser) {
         syncManager.abort(loser);
+        syncManager.abortConversion(winner);
         return context.workQueue()
                 .submit(
                         "switch to standalone operation for " + winner,

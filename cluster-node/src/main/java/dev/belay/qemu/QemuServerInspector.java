@@ -23,6 +23,7 @@ import dev.belay.qemu.libvirt.DomainClaim;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.pair.LockstepForecaster;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ConsoleLogs;
 import dev.belay.qemu.storage.CheckedDisks;
@@ -39,6 +40,7 @@ import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
 import dev.belay.replica.LoadHistory;
+import dev.belay.replica.LockstepForecast;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ServerInspector;
 import dev.belay.replica.SharedDiskCopy;
@@ -359,6 +361,19 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     @Override
+    public CompletionStage<LockstepForecast> forecastLockstep(LockstepForecast.Request request) {
+        return VmWorkQueue.runInBackground(
+                "forecast lockstep for " + request.vm(),
+                () ->
+                        LockstepForecaster.measure(
+                                        context.settings().pairs(),
+                                        findActiveReplica(request.vm()).orElseThrow(),
+                                        syncManager.linkMeter(),
+                                        request)
+                                .forecast());
+    }
+
+    @Override
     public Map<VmName, Duration> remainingSyncTimes() {
         return syncManager.remainingTimes();
     }
@@ -370,11 +385,11 @@ final class QemuServerInspector implements ServerInspector {
         return transfers;
     }
 
-    /** Returns the disk problems that the operator should see. */
     @Override
     public List<Concern> concerns(ServerName self) {
         var concerns = new ArrayList<>(verificationRunner.diskMismatchConcerns());
         loadHistory.lowDiskSpaceWarning(self).ifPresent(concerns::add);
+        concerns.addAll(pairs.stallConcerns());
         return concerns;
     }
 

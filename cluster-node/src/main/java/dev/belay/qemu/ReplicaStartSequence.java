@@ -25,7 +25,6 @@ import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.pair.ChecksumProvider;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.BootIndexes;
-import dev.belay.qemu.replica.ChangeTracker;
 import dev.belay.qemu.replica.CloudInitSeedIso;
 import dev.belay.qemu.replica.EpochFiles;
 import dev.belay.qemu.replica.LibvirtGuest;
@@ -309,10 +308,17 @@ final class ReplicaStartSequence {
         prepareForIncomingGuest(
                 (vmSpec, epoch) -> baseEpoch = diskFiles.prepareSecondary(vmSpec, epoch, history),
                 allDiskIndexes(spec));
+        var pairQmp = launchSecondaryQemu();
+        var address = new ColoSecondary(settings, replica).listen(pairQmp);
+        offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP, history);
+        markPrepared(primary, address);
+    }
+
+    private PairQmp launchSecondaryQemu() throws IOException {
         if (installation.guestCpu().accelerator().equals("tcg")) {
             new LockstepRepairs(settings).enableIfProven(LockstepRepair.PAGES, replica);
         }
-        if (spec.tpmDiskIndex().isPresent()) {
+        if (replica.spec().tpmDiskIndex().isPresent()) {
             new LockstepRepairs(settings).enableIfProven(LockstepRepair.FLASH, replica);
         }
         UnflushedOverlays.disableFlushes(replica.files());
@@ -325,10 +331,7 @@ final class ReplicaStartSequence {
                                 replica.files()));
         throwIfAborted.run();
         LockstepRepairs.requireFlashRepairIfNeeded(replica);
-        var pairQmp = new PairQmp(replica.replicaId(), () -> qmp);
-        var address = new ColoSecondary(settings, replica).listen(pairQmp);
-        offerIncrementalResync(pairQmp, PairPurpose.LOCKSTEP, history);
-        markPrepared(primary, address);
+        return new PairQmp(replica.replicaId(), () -> qmp);
     }
 
     private void startMigrationTarget(ReplicaId primary, DiskHistory history) throws IOException {
@@ -450,40 +453,65 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Starts a QEMU on this mirror to receive a migration. The guest runs on another server but is
-     * already using the mirror's disks. On failure, the mirror is unchanged.
+     * Starts a QEMU on this mirror that receives the guest, for lockstep or a migration. On
+     * failure, the mirror is unchanged.
      *
-     * @return the address on which the target listens
+     * @return the address on which that QEMU listens
      */
-    PairAddress startTargetOnMirror(List<String> taps) throws IOException {
+    PairAddress startQemuOnMirror(PairPurpose purpose, List<String> taps) throws IOException {
         replica.setAwaitingMigration(true);
         try {
-            var verdict = replica.copy().checkNow().verdict();
-            if (verdict == CopyVerdict.DAMAGED) {
+            if (replica.copy().checkNow().verdict() == CopyVerdict.DAMAGED) {
                 replica.copy().requireFilesInPlace();
             }
             confined = confinement.shouldConfine();
-            // The other copy's disk has failed, so it may differ anywhere when it returns.
-            for (var map : ChangeTracker.mapsOf(settings, replica.spec()).values()) {
-                if (verdict.isLost()) {
-                    map.delete();
-                } else {
-                    map.forgetPoints();
-                }
-            }
             replica.saveManifest(replica.manifest().withTaps(taps));
-            createMutedTaps();
+            boolean isLockstep = purpose == PairPurpose.LOCKSTEP;
+            Await.runConcurrently(
+                    isLockstep ? this::createOverlays : this::openUnmirroredDisks,
+                    this::createMutedTaps);
             throwIfAborted.run();
-            var qmp = launchTargetQemu(Map.of());
+            var address = isLockstep ? listenAsSecondary() : listenAsTarget();
             // Once the memory is sent, only this QEMU may resume the guest (safety rule 24).
             replica.watchdogs().enablePausing(settings.sharedDiskPause());
-            return new MigrationTarget(
-                            settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
-                    .listen();
+            return address;
         } catch (IOException | RuntimeException | Error e) {
             replica.removeMigrationTarget();
             throw e;
         }
+    }
+
+    private void createOverlays() throws IOException {
+        new DiskCopyFiles(settings).createOverlays(replica.spec(), replica.replicaId().epoch());
+    }
+
+    private PairAddress listenAsSecondary() throws IOException {
+        var qmp = launchSecondaryQemu();
+        var address = new ColoSecondary(settings, replica).listen(qmp);
+        FlushCounter.export(settings, replica, qmp);
+        PeerChangeMaps.export(settings, replica.spec(), qmp);
+        return address;
+    }
+
+    private void openUnmirroredDisks() throws IOException {
+        var spec = replica.spec();
+        var diskIndexes = DiskFiles.indexesAddedToMirror(spec);
+        sharedDisks().requireUsable();
+        fileAccess.allowDisks(DiskFiles.writableSharedDiskIndexes(spec));
+        if (!diskIndexes.isEmpty()) {
+            var storage = new StorageDaemon(settings, replica.storageQmp());
+            storage.closeDisks(replica.replicaId(), spec, diskIndexes);
+            diskFiles.createEphemeralOverlays(spec, replica.replicaId().epoch());
+            fileAccess.allowDisks(diskIndexes);
+            storage.exportWhenUnlocked(
+                    replica.replicaId(), spec, diskIndexes, Duration.ZERO, throwIfAborted);
+        }
+    }
+
+    private PairAddress listenAsTarget() throws IOException {
+        var qmp = launchTargetQemu(sizesOfDisksOpenedAfterMigration());
+        return new MigrationTarget(settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
+                .listen();
     }
 
     private void recreateTaps(List<String> taps) {
@@ -635,6 +663,8 @@ final class ReplicaStartSequence {
             // At every level, because the level can be raised while the guest runs.
             new LockstepRepairs(settings).enableIfProven(LockstepRepair.FLASH, replica);
         }
+        // At every level, for the same reason.
+        new LockstepRepairs(settings).enableIfProven(LockstepRepair.DELTAS, replica);
         fileAccess.initQemuGrants(confined);
         processes.start(Role.QEMU, command);
         var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);

@@ -12,7 +12,7 @@ import dev.belay.qemu.pair.PrimaryDetacher;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
-import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
@@ -52,7 +52,7 @@ final class SoloTransition {
 
     List<Timing> goSolo(ReplicaId winner, ReplicaId loser) throws IOException {
         var member = pairs.find(winner).orElse(null);
-        if (member == null || !member.state().peer().equals(loser)) {
+        if (member == null || !member.state().involves(loser)) {
             // The pair has already been dissolved.
             return List.of();
         }
@@ -87,6 +87,10 @@ final class SoloTransition {
             new PrimaryDetacher(replica, member.qmp(), member.state())
                     .detach(timer, () -> unblockNetworkOutput(replica));
             timings = timer.timings();
+            if (member.state().isConverting()) {
+                // The guest may just have arrived by a migration.
+                Takeover.announceGuest(member.qmp(), replica.spec().nics().size());
+            }
         }
         pairs.dissolve(member);
         new ReplicaAccess(settings, replica).revokePeerAccess();
@@ -110,7 +114,7 @@ final class SoloTransition {
                             + " is only a disk mirror and has no guest to resume.",
                     false);
         }
-        if (member.state().stage() == PairState.Stage.PREPARED
+        if (!member.state().isLockstep()
                 && member.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP
                 && !member.qmp().migrationStatus().equals("colo")) {
             throw new HypervisorException(
@@ -123,7 +127,7 @@ final class SoloTransition {
     }
 
     /** Lets the guest's packets through the packet filter until the lease deadline. */
-    private void unblockNetworkOutput(Replica replica) {
+    void unblockNetworkOutput(Replica replica) {
         packetFilter.unmute(replica.taps());
         packetFilter.allowOutputAndWait(
                 replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));

@@ -35,5 +35,5 @@ export function view(/** @type {Page & {tasks: Task[]}} */ { me, tasks }) {
 const spread = (/** @type {{vm: string, from: string, to: string, why: string}[]} */ moves) => html`
   ${items(moves.map(({ vm, from, to, why }) => item(vm, `From ${from} to ${to}, because ${why}`)), 'No migration would improve the placement of the protected VMs.')}
   ${moves.length ? html`<p class="actions">${button('Rebalance', {
-    title: `Live-migrate ${plural(moves.length, 'VM')}?`, text: 'They move one at a time. Each is unprotected while its disks resync.', path: 'spread', body: () => ({ moves }),
+    title: `Live-migrate ${plural(moves.length, 'VM')}?`, text: 'They move one at a time. A VM that cannot keep its mirror is unprotected while its disks resync.', path: 'spread', body: () => ({ moves }),
   })}</p>` : nothing}`;

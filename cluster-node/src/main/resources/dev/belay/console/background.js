@@ -25,7 +25,7 @@ function entry(/** @type {string} */ path, refreshMs = REFRESH_MS) {
 }
 
 /** Returns the latest answer for a path below api/v1, if there is one yet. */
-export const latest = (/** @type {string} */ path) => entry(path).value;
+export const latest = (/** @type {string} */ path, refreshMs = REFRESH_MS) => entry(path, refreshMs).value;
 
 /** @type {<T>(path: string, view: (value: T) => unknown, refreshMs?: number) => unknown} */
 export const loaded = (path, view, refreshMs) => {

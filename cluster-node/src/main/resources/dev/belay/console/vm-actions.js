@@ -10,6 +10,9 @@ import { isLost, levels } from './words.js';
 /** @import { Input, Order } from './orders.js' */
 /** @import { CopySurvey, NodeLine, Overview, Session, Vm } from './types.js' */
 
+/** Each forecast measures the guest and the link. */
+const FORECAST_REFRESH_MS = 60_000;
+
 const ABRUPT = 'The guest will not shut down cleanly. Data not yet written to disk will be lost.';
 
 /** Each takes the VM's name, or a phrase such as "3 VMs" for the title of a bulk action. @satisfies {Record<string, (name: string) => Order>} */
@@ -116,10 +119,17 @@ export function actionBar(vm, overview, me, { edit, remove }) {
     ${outdatedCopies(vm)}</div>`;
 }
 
+/** A VM that cannot run in lockstep has no forecast, and saving that level explains why. */
+function lockstepForecast(/** @type {string} */ name) {
+  const summary = latest(`vms/${name}/lockstep-forecast`, FORECAST_REFRESH_MS)?.summary;
+  return summary ? html`<p role="status"><strong>Forecast for level system:</strong> ${summary}</p>` : nothing;
+}
+
 /** @type {(vm: Vm, nodes: NodeLine[]) => unknown[]} */
 const placementEntries = ({ name, state, level, primary, secondary, adopted }, nodes) => [
   button('Change protection level', {
     title: `Protection level for ${name}`, label: 'Save', text: `Current level: ${level.toLowerCase()}.`, path: `vms/${name}/protect`, inputs: [levelInput(level.toLowerCase(), Boolean(adopted))],
+    content: () => (state === 'Running' && !adopted ? lockstepForecast(name) : nothing),
   }),
   state === 'Lockstep' ? button('Switch over', {
     title: `Switch ${name} over to ${secondary}?`, text: `Clients may notice a brief delay. Server ${primary} becomes the secondary.`, path: `vms/${name}/switchover`,

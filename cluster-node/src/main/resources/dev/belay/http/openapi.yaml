@@ -304,6 +304,22 @@ paths:
         '422': {$ref: '#/components/responses/Unprocessable'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/lockstep-forecast:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: forecastLockstep
+      x-role: operator
+      summary: Predict what lockstep would cost a running VM
+      description: Measures the guest's memory writes and the link for about a second, and changes nothing.
+      responses:
+        '200': {description: The forecast for the guest's present load, content: {application/json: {schema: {$ref: '#/components/schemas/LockstepForecast'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/reboot:
     parameters: [{$ref: '#/components/parameters/vm'}]
     post:
@@ -2518,6 +2534,19 @@ components:
         bridge: {type: string}
         mac: {type: string}
         addresses: {type: array, items: {type: string}}
+    LockstepForecast:
+      type: object
+      required: [server, usedMemoryBytes, writeBytesPerSecond, linkBytesPerSecond, entrySeconds, throttlePercent, stallMillis, speedPercent, summary]
+      properties:
+        server: {type: string, description: The server that would run the secondary}
+        usedMemoryBytes: {type: integer, format: int64}
+        writeBytesPerSecond: {type: integer, format: int64, description: How fast the guest changes memory pages}
+        linkBytesPerSecond: {type: integer, format: int64}
+        entrySeconds: {type: integer, format: int64, nullable: true, description: Null if the memory copy would probably be declined}
+        throttlePercent: {type: integer, format: int32, description: By how much the guest may be slowed down near the end of the memory copy}
+        stallMillis: {type: integer, format: int64, description: The longest that clients usually wait in lockstep}
+        speedPercent: {type: integer, format: int32, description: 'The share of its speed that the link leaves the guest in lockstep, if it rewrites whole pages'}
+        summary: {type: string, description: The forecast in words}
     ImageStep:
       type: object
       required: [done]
@@ -2966,6 +2995,7 @@ components:
         protection: {type: string, enum: [SYNCING, UNPROTECTED, PROTECTED, DEGRADED], description: Whether the VM is protected against the next failure}
         primary: {type: string, nullable: true, description: 'The server that runs the VM. Null if there is none, or it is unknown'}
         secondary: {type: string, nullable: true, description: 'The server that runs the lockstep secondary or holds the disk mirror, or is syncing to do so'}
+        declined: {type: string, description: 'Why the last memory copy for lockstep or a migration was given up. Omitted if it was not'}
         movingTo: {type: string, nullable: true, description: 'The target of a requested live migration, or null'}
         progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: 'Sync progress, in state Raising'}
         transfer: {allOf: [{$ref: '#/components/schemas/Transfer'}], description: 'The copy that a starting, syncing or migrating VM waits for'}

@@ -519,6 +519,7 @@ public final class FakeCluster
             case VmAction.GoSolo(var winner, var loser) ->
                     deliver(vm, new VmInput.SoloStarted(winner, loser, List.of()));
             case VmAction.BorrowDisks _,
+                    VmAction.ConversionCommand _,
                     VmAction.SetIsos _,
                     VmAction.ReconnectNics _,
                     VmAction.GrowDisks _,

@@ -87,7 +87,7 @@ class HttpApiTest {
         Collections.addAll(expectedFields, "vapic", "cpu", "uuid", "rng");
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
-                .filter(name -> !name.equals("spec") && !name.equals("pending"))
+                .filter(name -> !List.of("spec", "pending", "declined").contains(name))
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))
                 .containsExactlyInAnyOrderElementsOf(expectedFields)

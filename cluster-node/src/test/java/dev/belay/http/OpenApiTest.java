@@ -247,7 +247,8 @@ class OpenApiTest {
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
                         .filter(component ->
-                                !List.of("spec", "pending").contains(WireNames.of(component)))
+                                !List.of("spec", "pending", "declined")
+                                        .contains(WireNames.of(component)))
                         .toList();
 
         assertThat(Stream.of(VmView.class.getRecordComponents()).map(WireNames::of))
@@ -259,7 +260,7 @@ class OpenApiTest {
         // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending declined"
                                 .split(" ")));
         assertThat(propertyNames("VM")).containsExactlyInAnyOrderElementsOf(fieldNames);
         for (var component : statusComponents) {

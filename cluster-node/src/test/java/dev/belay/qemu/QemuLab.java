@@ -148,7 +148,12 @@ public final class QemuLab implements AutoCloseable {
      */
     private static Path writeWatchdogWrapper(Path dir, Path watchdog) {
         for (var library :
-                List.of("belay-seek.so", "belay-pages.so", "belay-flash.so", "belay-header.so")) {
+                List.of(
+                        "belay-seek.so",
+                        "belay-pages.so",
+                        "belay-deltas.so",
+                        "belay-flash.so",
+                        "belay-header.so")) {
             Tool.run(
                     DEFAULT_LEASE_DURATION,
                     List.of("cp", watchdog.resolveSibling(library).toString(), dir.toString()));

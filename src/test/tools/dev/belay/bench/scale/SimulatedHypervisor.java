@@ -32,6 +32,7 @@ import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
 import dev.belay.replica.LoadHistory;
+import dev.belay.replica.LockstepForecast;
 import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -101,6 +102,11 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     @Override
     public CompletionStage<DiskCopyStatus> inspectDiskCopy(VmName vm, DiskHistory history) {
         return CompletableFuture.completedFuture(DiskCopyStatus.MISSING);
+    }
+
+    @Override
+    public CompletionStage<LockstepForecast> forecastLockstep(LockstepForecast.Request request) {
+        return CompletableFuture.failedFuture(new UnsupportedOperationException("no guest"));
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.belay.bench.scale;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SyncStage;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
@@ -87,5 +88,16 @@ final class UnsupportedReplication implements PairOperations {
     @Override
     public boolean isInRestartGracePeriod(ReplicaId replica) {
         return false;
+    }
+
+    @Override
+    public CompletionStage<PairAddress> prepareConversion(VmAction.PrepareConversion command) {
+        return CompletableFuture.failedFuture(new UnsupportedOperationException());
+    }
+
+    @Override
+    public CompletionStage<Void> convert(
+            VmAction.StartConversion command, BiConsumer<SyncStage, Integer> progress) {
+        return CompletableFuture.failedFuture(new UnsupportedOperationException());
     }
 }

@@ -16,7 +16,16 @@ public enum ClusterFeature {
     COPY_CHECKS(5),
 
     /** The cluster log is checkpointed and trimmed, and voters keep an archive. */
-    LOG_TRIMMING(5);
+    LOG_TRIMMING(5),
+
+    /** Lockstep and migration begin with a mirror, which stays valid while memory is copied. */
+    MIRROR_CONVERSION(5),
+
+    /** A server says that it declined a memory copy, which is then not retried soon. */
+    DECLINED_COPIES(5),
+
+    /** A server measures what lockstep would cost a guest. */
+    LOCKSTEP_FORECASTS(5);
 
     private final int version;
 

@@ -67,7 +67,7 @@ public final class CompleteDiskCopies {
                                     Stream.of(s.replicaId())
                                             .filter(_ -> s.vm().diskLender().isEmpty())));
             case VmState.Lockstep s -> disksInUseBy(Stream.of(s.secondary(), s.primary()));
-            case VmState.Syncing s -> disksInUseBy(s.vm().mirror().stream());
+            case VmState.Syncing s -> disksInUseBy(s.vm().diskLender().stream());
             case VmState.Stopped s ->
                     s.vm().upToDateServers().stream()
                             .<BackupJob.Disks>map(server ->

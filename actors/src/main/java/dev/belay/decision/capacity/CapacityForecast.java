@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toMap;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.VmSimulation;
 import dev.belay.decision.vm.placement.FailoverCapacity;
+import dev.belay.decision.vm.placement.LockstepMemory;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -126,7 +127,11 @@ public final class CapacityForecast {
 
     private void assign(Present state, ServerName server) {
         primaries.put(state, server);
-        reserve(server, state.spec().memoryMiB());
+        reserve(
+                server,
+                state.vm().needsLockstep()
+                        ? LockstepMemory.onPrimary(state.spec())
+                        : state.spec().memoryMiB());
     }
 
     private void reserveSecondary(Present state, ServerName server) {

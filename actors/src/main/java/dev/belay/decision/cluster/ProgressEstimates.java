@@ -42,6 +42,9 @@ public record ProgressEstimates(
         if (remaining == null) {
             return "";
         }
+        if (remaining.toSeconds() < 45) {
+            return " Less than a minute until %s.".formatted(milestone);
+        }
         long minutes = remaining.plusSeconds(30).toMinutes();
         if (minutes <= 1) {
             return " About a minute until %s.".formatted(milestone);

@@ -2,6 +2,7 @@ package dev.belay.decision.replica;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
@@ -42,8 +43,13 @@ public sealed interface ReplicaCommand {
             DiskHistory diskHistory)
             implements ReplicaCommand {}
 
-    /** Waits until the secondary is in sync. The only possible reply is {@code SecondaryInSync}. */
-    record AwaitSync(ReplicaId replicaId, ReplicaId primary) implements ReplicaCommand {}
+    /**
+     * Waits until the secondary is in sync. The only possible reply is {@code SecondaryInSync}.
+     *
+     * @param needsHeartbeat false while the primary still exchanges heartbeats with another mirror
+     */
+    record AwaitSync(ReplicaId replicaId, ReplicaId primary, boolean needsHeartbeat)
+            implements ReplicaCommand {}
 
     /**
      * Syncs a secondary. The replies are {@code SyncProgressed}, then {@code SyncCompleted} or
@@ -51,6 +57,9 @@ public sealed interface ReplicaCommand {
      */
     record Sync(ReplicaId replicaId, ReplicaId secondary, PairAddress address)
             implements ReplicaCommand {}
+
+    /** Carries out a step of a mirror's conversion. The reply is {@code ConversionStepEnded}. */
+    record Convert(VmAction.ConversionCommand step) implements ReplicaCommand {}
 
     /**
      * Continues without the peer, which is the {@code loser} of the failover. The reply is {@code

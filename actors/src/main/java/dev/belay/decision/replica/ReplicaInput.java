@@ -1,5 +1,6 @@
 package dev.belay.decision.replica;
 
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -60,8 +61,26 @@ public sealed interface ReplicaInput {
      * @param rolledBack whether the primary runs as a standalone replica again. If not, the guest
      *     may be paused.
      */
-    record SyncFailed(ReplicaId replicaId, ReplicaId secondary, String reason, boolean rolledBack)
-            implements ReplicaInput {}
+    record SyncFailed(
+            ReplicaId replicaId,
+            ReplicaId secondary,
+            String reason,
+            boolean rolledBack,
+            RefusalReason.Kind kind)
+            implements ReplicaInput {
+        public SyncFailed(
+                ReplicaId replicaId, ReplicaId secondary, String reason, boolean rolledBack) {
+            this(replicaId, secondary, reason, rolledBack, RefusalReason.Kind.OTHER);
+        }
+    }
+
+    record ConversionStepEnded(VmAction.ConversionCommand step, VmInput.ConversionReport report)
+            implements ReplicaInput {
+        @Override
+        public ReplicaId replicaId() {
+            return step.replicaId();
+        }
+    }
 
     /**
      * The replica has left its pair and now runs standalone.

@@ -60,7 +60,8 @@ public final class ReplicaPairing {
     static Transition<ReplicaState, ReplicaCommand> onRepeatedPrepare(
             ReplicaState state, Running running, Prepare command) {
         if (!(running.role() instanceof Secondary(var primary, var address))
-                || !primary.equals(command.primary())) {
+                || !primary.equals(command.primary())
+                || ReplicaConversion.isReceivingGuest(state)) {
             return Transition.of(state);
         }
         // The stored address is valid only for the same purpose, such as mirroring or migration.
@@ -100,7 +101,7 @@ public final class ReplicaPairing {
     static Transition<ReplicaState, ReplicaCommand> awaitSync(
             ReplicaState state, Running running, VmAction.AwaitSync command) {
         return isSecondaryOf(running, command.primary())
-                ? Transition.of(state, new AwaitSync(running.replicaId(), command.primary()))
+                ? Transition.of(state, new AwaitSync(running.replicaId(), command.primary(), true))
                 : Transition.of(state);
     }
 
@@ -165,7 +166,7 @@ public final class ReplicaPairing {
 
     static Transition<ReplicaState, ReplicaCommand> onSyncProgressed(
             ReplicaState state, Running running, ReplicaInput.SyncProgressed progress) {
-        return isSyncingTo(running, progress.secondary())
+        return isSyncingTo(running, progress.secondary()) || ReplicaConversion.isInProgress(state)
                 ? Transition.of(
                         state,
                         new NotifyEntity(
@@ -215,7 +216,8 @@ public final class ReplicaPairing {
         return Transition.of(
                 state.withPhase(withoutPeer(running)),
                 new NotifyEntity(
-                        new VmInput.SyncFailed(running.replicaId(), secondary, failure.reason())));
+                        new VmInput.SyncFailed(
+                                running.replicaId(), secondary, failure.reason(), failure.kind())));
     }
 
     private static boolean isSyncingTo(Running running, ReplicaId secondary) {
@@ -350,7 +352,7 @@ public final class ReplicaPairing {
                 new NotifyEntity(report));
     }
 
-    private static boolean isPairProblem(VmInput report) {
+    static boolean isPairProblem(VmInput report) {
         return report instanceof VmInput.PairNotification;
     }
 

@@ -15,19 +15,36 @@ import java.util.Optional;
  *
  * @param epochFloor a persisted limit: only higher epochs may start on this server
  * @param phase the lifecycle phase of the newest replica
+ * @param conversion the latest conversion of the VM's mirror that this node process has worked on
  */
-public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
+public record ReplicaState(
+        VmName vm, Epoch epochFloor, Phase phase, Optional<Conversion> conversion) {
+    public ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
+        this(vm, epochFloor, phase, Optional.empty());
+    }
+
+    /** The outcome is empty while the hypervisor is at work. */
+    public record Conversion(Epoch id, Optional<VmInput.ConversionReport> outcome) {}
+
+    ReplicaState withConversion(Epoch id, Optional<VmInput.ConversionReport> outcome) {
+        return new ReplicaState(vm, epochFloor, phase, Optional.of(new Conversion(id, outcome)));
+    }
+
     /** Returns the state at node startup, before the hypervisor has reported existing replicas. */
     public static ReplicaState of(VmName vm, Epoch epochFloor) {
         return new ReplicaState(vm, epochFloor, new Absent());
     }
 
     ReplicaState withPhase(Phase newPhase) {
-        return new ReplicaState(vm, epochFloor, newPhase);
+        return new ReplicaState(
+                vm,
+                epochFloor,
+                newPhase,
+                newPhase instanceof Running ? conversion : Optional.empty());
     }
 
     ReplicaState withEpochFloorAtLeast(Epoch epoch) {
-        return epoch.isAfter(epochFloor) ? new ReplicaState(vm, epoch, phase) : this;
+        return epoch.isAfter(epochFloor) ? new ReplicaState(vm, epoch, phase, conversion) : this;
     }
 
     public boolean isRunning(ReplicaId replicaId) {

@@ -108,6 +108,11 @@ public final class ReplicaStateMachine {
                             state,
                             failure.replicaId(),
                             running -> ReplicaPairing.onSyncFailed(state, running, failure));
+            case ReplicaInput.ConversionStepEnded ended ->
+                    ifRunning(
+                            state,
+                            ended.replicaId(),
+                            running -> ReplicaConversion.onStepEnded(state, running, ended));
             case ReplicaInput.DisksBorrowed(var replicaId, var mirror) ->
                     ifRunning(
                             state,
@@ -178,6 +183,11 @@ public final class ReplicaStateMachine {
                             state,
                             replicaId,
                             running -> ReplicaPairing.awaitSync(state, running, await));
+            case VmAction.ConversionCommand step ->
+                    ifRunning(
+                            state,
+                            replicaId,
+                            running -> ReplicaConversion.onCommand(state, running, step));
             case VmAction.StartSync sync ->
                     ifRunning(
                             state, replicaId, running -> ReplicaPairing.sync(state, running, sync));

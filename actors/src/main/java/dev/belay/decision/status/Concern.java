@@ -83,6 +83,11 @@ public record Concern(
         return "copies/" + vm;
     }
 
+    /** Returns the ID of the concern that is raised when a VM in lockstep stalls repeatedly. */
+    public static String stallsId(VmName vm) {
+        return "stalls/" + vm;
+    }
+
     public boolean needsAttention() {
         return urgency != Urgency.NONE;
     }

@@ -134,8 +134,7 @@ public final class FailureForecaster {
     }
 
     private boolean isAffected(Present vmState) {
-        return isOnFailedNode(ReplicaIds.current(vmState))
-                || isOnFailedNode(ReplicaIds.secondary(vmState));
+        return ReplicaIds.all(vmState).stream().map(Optional::of).anyMatch(this::isOnFailedNode);
     }
 
     private boolean isOnFailedNode(Optional<ReplicaId> replicaId) {

@@ -6,6 +6,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.FailoverCapacity;
+import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -128,6 +129,19 @@ public final class VmSimulation {
                 next = VmEventHandler.apply(next, event);
             }
         }
+        if (state instanceof VmState.Syncing sync && !(next instanceof VmState.Syncing)) {
+            releaseSecondary(sync);
+        }
         return next;
+    }
+
+    private void releaseSecondary(VmState.Syncing sync) {
+        int reservedMiB = PairEligibility.secondServerMemoryMiB(sync.spec(), sync.purpose());
+        simulatedView
+                .server(sync.secondary().server())
+                .ifPresent(server ->
+                        simulatedView =
+                                simulatedView.withServer(
+                                        server.withFreeMemory(server.freeMiB() + reservedMiB)));
     }
 }

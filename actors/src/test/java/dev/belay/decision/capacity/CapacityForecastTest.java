@@ -95,7 +95,7 @@ class CapacityForecastTest {
         var db = sharedDiskVm("db", ALPHA, 6000, 0);
         assertThat(shortfalls(db, starting("twin", 3000, ProtectionLevel.RESTART))).isEmpty();
         assertThat(shortfalls(db, starting("twin", 3000, ProtectionLevel.SYSTEM)))
-                .containsExactly(new Shortfall(db.name(), Optional.of(ALPHA), 808));
+                .containsExactly(new Shortfall(db.name(), Optional.of(ALPHA), 2099));
     }
 
     @Test

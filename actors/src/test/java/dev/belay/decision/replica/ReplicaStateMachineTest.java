@@ -304,7 +304,8 @@ class ReplicaStateMachineTest {
                     .isEqualTo(
                             Transition.of(
                                     secondary,
-                                    new ReplicaCommand.AwaitSync(ALPHA_REPLICA, REMOTE_PRIMARY)));
+                                    new ReplicaCommand.AwaitSync(
+                                            ALPHA_REPLICA, REMOTE_PRIMARY, true)));
             assertThat(
                             applyInputs(
                                             secondary,

@@ -353,7 +353,8 @@ public final class VmCommand extends ApiCommand {
     @Command(
             description = {
                 "Change a VM's protection level without interrupting the guest or its connections.",
-                "restart, component: the VM restarts on another server if its server fails. With component, the VM also keeps running if a disk or uplink fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nIn lockstep, each new TCP connection waits for one checkpoint, typically tens of milliseconds."
+                "restart, component: the VM restarts on another server if its server fails. With component, the VM also keeps running if a disk or uplink fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nIn lockstep, each new TCP connection waits for one checkpoint, typically tens of milliseconds.",
+                "For level system, first prints how long entering lockstep will take, and what stalls to expect."
             })
     int protect(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
@@ -364,9 +365,21 @@ public final class VmCommand extends ApiCommand {
                             converter = Level.Converter.class,
                             description = "restart, component or system")
                     Level level,
+            @Option(
+                            names = "--dry-run",
+                            description =
+                                    "Only print the forecast for level system: the time to enter lockstep, and the stalls to expect")
+                    boolean dryRun,
             @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
+            if (dryRun) {
+                printForecast(session, name, level);
+                return;
+            }
+            if (level == Level.SYSTEM) {
+                reportForecast(session, name);
+            }
             var path =
                     override.addTo(
                             ApiPaths.vm(name)
@@ -376,6 +389,29 @@ public final class VmCommand extends ApiCommand {
             VmOutput.printStatus(
                     session, waitOptions.awaitState(level.targetStates, session, name, response));
         });
+    }
+
+    private static void printForecast(Session session, String name, Level level)
+            throws InterruptedException {
+        if (level != Level.SYSTEM) {
+            throw new CliException(
+                    "Only level system has a forecast.", "Omit --dry-run, or use --level system.");
+        }
+        var response = session.client().get(ApiPaths.vm(name) + "/lockstep-forecast");
+        session.printSummary(response, () -> response.body().path("summary").asText());
+    }
+
+    private static void reportForecast(Session session, String name) throws InterruptedException {
+        try {
+            session.report(
+                    session.client()
+                            .get(ApiPaths.vm(name) + "/lockstep-forecast")
+                            .body()
+                            .path("summary")
+                            .asText());
+        } catch (CliException _) {
+            // The level can be changed without a forecast, and that request explains any refusal.
+        }
     }
 
     @Command(description = "Switch a lockstep VM over to its secondary and stop the old primary.")
@@ -401,7 +437,7 @@ public final class VmCommand extends ApiCommand {
             aliases = "migrate",
             description = {
                 "Live-migrate a VM to another server. Connections stay open.",
-                "A VM with mirrored disks drops its mirror first and gets a new one afterward."
+                "A VM with mirrored disks keeps a mirror meanwhile. A guest that writes memory faster than the link carries it is slowed down, or the migration is declined."
             })
     int move(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,

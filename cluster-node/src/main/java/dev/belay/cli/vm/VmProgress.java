@@ -36,6 +36,14 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
             if (targetStates.contains(state) && condition.test(response) && response.isUpToDate()) {
                 return response;
             }
+            if (targetStates.contains("Lockstep")
+                    && !targetStates.contains("Running")
+                    && response.isUpToDate()
+                    && response.body().hasNonNull("declined")) {
+                throw new CliException(
+                        "VM '%s' did not enter lockstep. %s".formatted(vmName, explanation),
+                        "To stop trying: belay vm protect %s --level component".formatted(vmName));
+            }
             firstEpoch = Math.min(firstEpoch, response.body().path("epoch").asLong());
             if (!targetStates.contains("Stopped")) {
                 requireUsableCopy(response, firstEpoch);

@@ -14,6 +14,7 @@ public final class VmFeature {
                 routes -> VmResource.register(api, routes),
                 new GuestResource(api),
                 new VerifyResource(api),
+                new LockstepForecastResource(api),
                 new DiskResource(api),
                 new SharedDiskResource(api));
     }

@@ -9,6 +9,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.CopyConcerns;
+import dev.belay.decision.vm.explanation.SyncExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.lifecycle.PendingChanges;
@@ -47,7 +48,8 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON contains every field, with null for absent values. Only an
- * empty {@code pending} is omitted, because older nodes reject it in a specification.
+ * empty {@code pending} or {@code declined} is omitted, because older nodes reject them in a
+ * specification.
  *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
@@ -64,6 +66,7 @@ import java.util.Optional;
  * @param diskCopies empty if the VM has no mirrored disks
  * @param spec includes any pending change, so that sending it back changes nothing
  * @param pending how {@code spec} differs from the running hardware
+ * @param declined why the last copy of the guest's memory was given up
  * @param warnings any warnings about the client's request
  */
 @RecordBuilder
@@ -91,6 +94,7 @@ public record VmView(
         @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class)
                 Optional<VmSpec> spec,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<FieldChange> pending,
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> declined,
         List<String> warnings)
         implements VmViewBuilder.With {
 
@@ -161,18 +165,23 @@ public record VmView(
                         DiskCopiesView.of(state),
                         Optional.of(vm.requestedSpec()),
                         FieldChange.between(spec, vm.requestedSpec()),
+                        SyncExplanation.declinedCopy(state),
                         List.of())
                 .withProblemFrom(CopyConcerns.differences(state).stream().toList());
     }
 
-    /** Adds a problem if the node's report says that the VM's disk copies differ. */
+    /**
+     * Adds a problem if the node's report says that the VM's disk copies differ, or that it stalls.
+     */
     VmView withProblemsFrom(NodeReport report) {
         return withProblemFrom(report.concerns());
     }
 
     private VmView withProblemFrom(List<Concern> concerns) {
         return concerns.stream()
-                .filter(concern -> concern.id().equals(Concern.diskMismatchId(name)))
+                .filter(concern ->
+                        concern.id().equals(Concern.diskMismatchId(name))
+                                || concern.id().equals(Concern.stallsId(name)))
                 .findFirst()
                 .map(concern ->
                         withProblem(problem.or(() -> Optional.of(concern.title())))
@@ -224,6 +233,7 @@ public record VmView(
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
+                Optional.empty(),
                 List.of());
     }
 

@@ -435,12 +435,7 @@ public final class DiskCopyFiles {
             // that already match, so it would not make them durable.
             DurableFile.force(copyFile, StandardOpenOption.WRITE);
             if (withOverlays) {
-                qemuImg.createOverlay(disk, paths.hiddenOverlay(vm, disk, epoch), copyFile, "raw");
-                qemuImg.createOverlay(
-                        disk,
-                        paths.activeOverlay(vm, disk, epoch),
-                        paths.hiddenOverlay(vm, disk, epoch),
-                        "qcow2");
+                createOverlays(vm, disk, epoch);
             }
         }
         DurableFile.force(paths.directory(vm));
@@ -451,6 +446,21 @@ public final class DiskCopyFiles {
                 vm, names.stream().filter(name -> !intactDisks.contains(name)).toList());
         preallocate(vm, disks);
         return baseEpoch;
+    }
+
+    /** Gives a mirror the empty overlays that it needs as a lockstep secondary. */
+    public void createOverlays(VmSpec spec, Epoch epoch) throws IOException {
+        discardOverlays(spec, epoch);
+        for (var disk : mirroredDisks(spec)) {
+            createOverlays(spec.name(), disk, epoch);
+        }
+        DurableFile.force(paths.directory(spec.name()));
+    }
+
+    private void createOverlays(VmName vm, DiskSpec disk, Epoch epoch) throws IOException {
+        var hidden = paths.hiddenOverlay(vm, disk, epoch);
+        qemuImg.createOverlay(disk, hidden, paths.diskFile(vm, disk), "raw");
+        qemuImg.createOverlay(disk, paths.activeOverlay(vm, disk, epoch), hidden, "qcow2");
     }
 
     /** Returns the disks that are usable now, and still are once a sync has been prepared. */

@@ -105,7 +105,7 @@ public final class DiskFiles {
         createEphemeralOverlays(spec, epoch);
     }
 
-    private void createEphemeralOverlays(VmSpec spec, Epoch epoch) throws IOException {
+    public void createEphemeralOverlays(VmSpec spec, Epoch epoch) throws IOException {
         for (var disk : spec.disks()) {
             if (disk.kind() == DiskKind.EPHEMERAL) {
                 Files.createDirectories(overlayDirectory(settings.disksDir()));
@@ -139,6 +139,13 @@ public final class DiskFiles {
      */
     public static List<Integer> concurrentlyOpenableIndexes(VmSpec spec) {
         return diskIndexes(spec, disk -> disk.kind().isCreatedByBelay() || disk.readOnly());
+    }
+
+    /** Returns the indexes of the disks that a mirror lacks, and opens to receive a migration. */
+    public static List<Integer> indexesAddedToMirror(VmSpec spec) {
+        return concurrentlyOpenableIndexes(spec).stream()
+                .filter(index -> !spec.mirroredDiskIndexes().contains(index))
+                .toList();
     }
 
     public static List<Integer> indexesCopiedOnMigration(VmSpec spec) {

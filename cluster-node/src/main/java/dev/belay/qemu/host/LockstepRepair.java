@@ -14,7 +14,10 @@ public enum LockstepRepair {
      * Makes checkpoints include the flash memory that holds the UEFI variables, and keeps a
      * secondary from leaking its TPM's state.
      */
-    FLASH("belay-flash");
+    FLASH("belay-flash"),
+
+    /** Keeps page deltas from corrupting the secondary's memory. */
+    DELTAS("belay-deltas");
 
     private final String baseName;
 

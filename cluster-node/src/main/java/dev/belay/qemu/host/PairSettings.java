@@ -17,8 +17,8 @@ import java.util.Optional;
  * @param pollInterval how often each pair member checks its connections to its peer
  * @param hangTimeout how long QEMU may take to reply to an out-of-band command. The value is
  *     generous so that a busy server is not mistaken for a failed server.
- * @param finalPauseTimeout how long the guest may stay paused at the end of a sync before the sync
- *     is aborted
+ * @param finalPauseTimeout how long the paused end of a sync may make no progress, for a small
+ *     guest
  * @param stallTimeout how long a sync may make no progress before it is aborted
  * @param mirrorTimeout how long the peer's storage daemon may take to respond if only the disks are
  *     mirrored. The guest's writes block in the meantime.
@@ -26,6 +26,7 @@ import java.util.Optional;
  * @param peerFlushInterval how often a primary flushes its peer's disks while the guest is writing
  * @param selfTestResultsDir the directory that records which QEMU builds passed the lockstep
  *     self-test, or empty to trust every build
+ * @param maxThrottlePercent how much of its CPU time a guest may lose so that a memory copy ends
  */
 @RecordBuilder
 public record PairSettings(
@@ -39,7 +40,9 @@ public record PairSettings(
         Duration mirrorTimeout,
         Duration heartbeatTimeout,
         Duration peerFlushInterval,
-        Optional<Path> selfTestResultsDir) {
+        Optional<Path> selfTestResultsDir,
+        int maxThrottlePercent) {
+
     public record DelayBounds(Duration shortest, Duration longest) {}
 
     public static final PairSettings DEFAULT =
@@ -54,7 +57,8 @@ public record PairSettings(
                     Duration.ofSeconds(1),
                     Duration.ofMillis(400),
                     Duration.ofSeconds(5),
-                    Optional.empty());
+                    Optional.empty(),
+                    99);
 
     public static final PairSettings SELF_TEST =
             of(
@@ -100,6 +104,11 @@ public record PairSettings(
                 mirrorTimeout,
                 heartbeatTimeout,
                 DEFAULT.peerFlushInterval(),
-                selfTestResultsDir);
+                selfTestResultsDir,
+                DEFAULT.maxThrottlePercent());
+    }
+
+    public PairSettings withMaxThrottlePercent(int percent) {
+        return PairSettingsBuilder.builder(this).maxThrottlePercent(percent).build();
     }
 }

@@ -98,6 +98,15 @@ final class BareMachine implements AutoCloseable, QmpListener {
         }
     }
 
+    JsonNode migration() {
+        return Await.result(qmp.orElseThrow().execute("query-migrate", LIFETIME));
+    }
+
+    byte[] readAll(long bytes) throws IOException {
+        monitor("pmemsave 0 %d \"memory\"".formatted(bytes));
+        return Files.readAllBytes(directory.resolve("memory"));
+    }
+
     int read(long address) {
         return Integer.decode(qtest("readb " + address));
     }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.lockstep;
 
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.StallHistory;
 import dev.belay.model.VmName;
 import dev.belay.qemu.relay.RelayStatus;
 import dev.belay.replica.LockstepStatistics;
@@ -37,11 +39,14 @@ public final class CheckpointTracker {
     private RelayStatus latestStatus = RelayStatus.INITIAL;
     private Duration longestCheckpoint = Duration.ZERO;
     private Optional<LockstepStatistics> lastPeriod = Optional.empty();
+    private StallHistory stalls;
+    private long checkpointsAtLastSecond;
 
     public CheckpointTracker(VmName vm, Duration interval, Duration latencyBudget) {
         this.vm = vm;
         this.interval = interval;
         this.latencyBudget = latencyBudget;
+        this.stalls = StallHistory.empty(latencyBudget);
     }
 
     public synchronized void onQmpEvent(String eventName, long nowNanos) {
@@ -106,11 +111,23 @@ public final class CheckpointTracker {
         return latestStatus.checkpoints();
     }
 
-    /** Returns the longest time that a checkpoint has held the guest's I/O since the last call. */
+    /**
+     * Returns the longest time that a checkpoint has held the guest's I/O since the last call. Call
+     * this once a second.
+     */
     public synchronized Duration takeLongestCheckpoint() {
         var longest = longestCheckpoint;
+        // A checkpoint that lasts several seconds is one stall.
+        stalls =
+                stalls.afterSecond(
+                        checkpointCount() > checkpointsAtLastSecond ? longest : Duration.ZERO);
+        checkpointsAtLastSecond = checkpointCount();
         longestCheckpoint = Duration.ZERO;
         return longest;
+    }
+
+    public synchronized Optional<Concern> stallConcern() {
+        return stalls.concern(vm);
     }
 
     public synchronized boolean isOverdue(long nowNanos) {

@@ -56,11 +56,14 @@ public record LockstepRepairs(QemuSettings settings) {
     /**
      * Inspects the process, because the loader only warns about a library that it cannot preload.
      */
-    public static void requireFlashRepairIfNeeded(Replica replica) throws IOException {
+    static boolean isLoaded(LockstepRepair repair, Replica replica) throws IOException {
         var maps =
                 Path.of("/proc/" + replica.manifest().qemu().orElseThrow().program().pid(), "maps");
-        if (needsFlashRepair(replica)
-                && !Files.readString(maps, ISO_8859_1).contains(LockstepRepair.FLASH.baseName())) {
+        return Files.readString(maps, ISO_8859_1).contains(repair.baseName());
+    }
+
+    public static void requireFlashRepairIfNeeded(Replica replica) throws IOException {
+        if (needsFlashRepair(replica) && !isLoaded(LockstepRepair.FLASH, replica)) {
             throw new HypervisorException(
                     "%s was started without support for Secure Boot in lockstep. Stop and start the VM, or live-migrate it at level component."
                             .formatted(replica.replicaId().vm()),

@@ -3,22 +3,32 @@ package dev.belay.qemu.lockstep;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.belay.os.Await;
+import dev.belay.os.ClassPath;
 import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
+import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.LineRequest;
 import dev.belay.qemu.relay.Relay;
 import dev.belay.qemu.relay.RelayFiles;
 import dev.belay.qemu.relay.RelayOptions;
 import dev.belay.qemu.relay.RelayStatus;
 import dev.belay.qemu.replica.GuestPriority;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.AccessGrants;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -36,15 +46,62 @@ public record RelayProcess(RelayFiles files) {
     /** Short, because clients are waiting. Giving up costs them only a retransmission. */
     private static final Duration DETACH_TIMEOUT = Duration.ofMillis(300);
 
+    /** Returns the words that confine the relay, or none if the replica's QEMU is not confined. */
+    public static List<String> confinementCommand(QemuSettings settings, Replica replica)
+            throws IOException {
+        if (!replica.files().accessGrants(Role.QEMU).isConfined()) {
+            return List.of();
+        }
+        var javaHome = Path.of(System.getProperty("java.home"));
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                settings.watchdog().toString(),
+                                "--confine",
+                                replica.files().relay().grants().toString()));
+        // Debian's JDK keeps jvm.cfg in /etc.
+        for (var path :
+                List.of(
+                        javaHome,
+                        javaHome.resolve("lib/jvm.cfg"),
+                        ClassPath.entryOf(Relay.class))) {
+            Collections.addAll(command, "--software", path.toRealPath().toString());
+        }
+        command.add("--");
+        return command;
+    }
+
+    private void grantAccess(RelayOptions options) throws IOException {
+        var grants = new ArrayList<AccessGrant>();
+        for (var socket : files.allSockets(options.nics().size())) {
+            Files.deleteIfExists(socket);
+            grants.add(AccessGrant.socket(socket));
+        }
+        Stream.concat(
+                        Stream.of(options.migrationPort(), options.nbdPort()),
+                        options.nics().stream()
+                                .flatMap(nic -> Stream.of(nic.input(), nic.output(), nic.marker())))
+                .forEach(port -> grants.add(AccessGrant.connect(options.host(), port)));
+        grants.add(AccessGrant.read("/proc/%d/stat".formatted(options.qemuPid())));
+        var accessGrants = new AccessGrants(files.grants());
+        accessGrants.reset(true);
+        accessGrants.set("own", grants);
+    }
+
     /** Returns once the relay has connected to the secondary and accepts QEMU's connections. */
-    public void start(RelayOptions options, Runnable throwIfAborted) throws IOException {
+    public void start(
+            RelayOptions options, List<String> confinementCommand, Runnable throwIfAborted)
+            throws IOException {
         kill();
+        grantAccess(options);
         // In its own session, the relay shares neither signals nor CPU priority with the node. If
         // memory runs out, it should be killed before a guest.
         var command =
-                Stream.concat(
-                                Stream.of("setsid", "choom", "-n", "500", "--"),
-                                options.command().stream())
+                Stream.of(
+                                List.of("setsid", "choom", "-n", "500", "--"),
+                                confinementCommand,
+                                options.command())
+                        .flatMap(List::stream)
                         .toList();
         Files.writeString(files.log(), "");
         var output = Redirect.appendTo(files.log().toFile());
@@ -68,7 +125,7 @@ public record RelayProcess(RelayFiles files) {
         var status = tryStatus();
         while (status.isEmpty()) {
             throwIfAborted.run();
-            if (!process.isAlive() || deadline.hasPassed() || !Await.sleepMillis(20)) {
+            if (!process.isAlive() || deadline.hasPassed() || !Await.sleepMillis(5)) {
                 throw new HypervisorException(
                         "the lockstep relay did not start: " + firstLogLine(), true);
             }

@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Provokes both bugs that the {@link LockstepRepair} libraries fix, in two emulated machines that
+ * Provokes the bugs that the {@link LockstepRepair} libraries fix, in two emulated machines that
  * run a loop of two instructions. It changes their code and flash, takes one checkpoint, and
- * inspects the secondary. All methods block.
+ * inspects the secondary. {@link DeltaSelfTest} gets two more. All methods block.
  */
 public final class RepairSelfTest {
     private static final int CODE_ADDRESS = 0x7000;
@@ -42,14 +42,25 @@ public final class RepairSelfTest {
                 ByteBuffer.allocate(FIRMWARE_BYTES)
                         .put(FIRMWARE_BYTES - 16, HexFormat.of().parseHex(RESET_CODE));
         var flashImages = List.of(firmware.array(), new byte[FLASH_BYTES]);
+        var fixed = EnumSet.noneOf(LockstepRepair.class);
         try (var primary = new BareMachine();
                 var secondary = new BareMachine()) {
             primary.start(settings, preloaded, flashImages, "-S");
             secondary.start(settings, preloaded, flashImages, "-incoming", "defer");
             primary.write(CODE_ADDRESS, LOOP_CODE);
             enterLockstep(primary, secondary);
-            return findFixedBugs(primary, secondary);
+            fixed.addAll(findFixedBugs(primary, secondary));
         }
+        try (var primary = new BareMachine();
+                var secondary = new BareMachine()) {
+            primary.start(settings, preloaded, flashImages, "-S");
+            secondary.start(settings, preloaded, flashImages, "-incoming", "defer");
+            primary.write(CODE_ADDRESS, LOOP_CODE);
+            if (new DeltaSelfTest(primary, secondary, RESULT_ADDRESS).keepsMemoriesEqual()) {
+                fixed.add(LockstepRepair.DELTAS);
+            }
+        }
+        return fixed;
     }
 
     private static void enterLockstep(BareMachine primary, BareMachine secondary) {
@@ -64,7 +75,7 @@ public final class RepairSelfTest {
     }
 
     /** In lockstep, this also triggers one checkpoint. */
-    private static void setLongCheckpointDelay(BareMachine primary) {
+    static void setLongCheckpointDelay(BareMachine primary) {
         primary.monitor("migrate_set_parameter x-checkpoint-delay 3600000");
     }
 

@@ -5,49 +5,96 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.replica.SyncRate;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
+import dev.belay.os.TimeMark;
+import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.replication.StreamDescription;
 import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.replica.BusyGuestException;
 import dev.belay.replica.HypervisorException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Uses QEMU's live migration to copy a running guest's memory to another server. All methods block.
+ * Uses QEMU's live migration to copy a running guest's memory to another server. A guest that
+ * writes too fast is slowed down, and if that is not enough, the copy is declined. All methods
+ * block.
  */
 public final class MemoryCopy {
-    private static final int MIN_DOWNTIME_MILLIS = 20;
-
-    private static final int MAX_DOWNTIME_MILLIS = 2_000;
-    private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
-
+    private static final Logger log = LoggerFactory.getLogger(MemoryCopy.class);
     private static final Set<String> TERMINAL_STATUSES =
             Set.of("failed", "cancelled", "completed", "none");
 
-    private final PairQmp qmp;
-    private final String uri;
-    private final String extraMigrationCapability;
-    private final boolean omitsDescription;
-    private long bandwidthLimit;
+    /** A copy that ends sooner is not delayed by a measurement. */
+    private static final Duration FIRST_MEASUREMENT = Duration.ofMillis(500);
 
-    public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraMigrationCapability) {
-        this(
-                qmp,
-                PairQemuArguments.migrationUri(peerAddress.host(), peerAddress.migrationPort()),
-                extraMigrationCapability,
-                false);
+    private static final Duration MEASUREMENT_INTERVAL = Duration.ofSeconds(30);
+
+    /** The receiver walks through all of the guest's memory before it answers. */
+    private static final int MIB_PER_SECOND_OF_SWITCHOVER = 4096;
+
+    private final PairQmp qmp;
+    private final GuestMemory memory;
+    private final String uri;
+    private final boolean isLockstep;
+    private final long deltaCacheBytes;
+    private final int maxThrottle;
+    private final Duration switchoverTimeout;
+    private final Map<String, Long> parametersInEffect = new HashMap<>();
+    private TimeMark nextMeasurement = TimeMark.now();
+    private boolean isMeasuring;
+    private long earlierDeltaCount;
+
+    private MemoryCopy(
+            QemuSettings settings,
+            Replica replica,
+            PairQmp qmp,
+            String uri,
+            boolean isLockstep,
+            long deltaCacheBytes) {
+        this.qmp = qmp;
+        this.memory = new GuestMemory(replica, qmp);
+        this.uri = uri;
+        this.isLockstep = isLockstep;
+        this.deltaCacheBytes = deltaCacheBytes;
+        this.maxThrottle = settings.pairs().maxThrottlePercent();
+        this.switchoverTimeout =
+                settings.pairs()
+                        .finalPauseTimeout()
+                        .plusSeconds(replica.spec().memoryMiB() / MIB_PER_SECOND_OF_SWITCHOVER);
     }
 
-    public MemoryCopy(
-            PairQmp qmp, String uri, String extraMigrationCapability, boolean omitsDescription) {
-        this.qmp = qmp;
-        this.uri = uri;
-        this.extraMigrationCapability = extraMigrationCapability;
-        this.omitsDescription = omitsDescription;
+    static MemoryCopy forMigration(
+            QemuSettings settings, Replica replica, PairQmp qmp, PairAddress target) {
+        return new MemoryCopy(
+                settings,
+                replica,
+                qmp,
+                PairQemuArguments.migrationUri(target.host(), target.migrationPort()),
+                false,
+                0);
+    }
+
+    /** Checkpoints send whole pages if {@code deltaCacheBytes} is 0. */
+    public static MemoryCopy forLockstep(
+            QemuSettings settings,
+            Replica replica,
+            PairQmp qmp,
+            Path relaySocket,
+            long deltaCacheBytes) {
+        return new MemoryCopy(settings, replica, qmp, "unix:" + relaySocket, true, deltaCacheBytes);
     }
 
     /**
@@ -55,97 +102,208 @@ public final class MemoryCopy {
      *
      * @param parameters additional migration parameters
      * @param checkAborted throws to abort the copy
+     * @throws BusyGuestException if the copy cannot keep up with the guest
      */
     public void copyUntilSwitchover(
             ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
-        var throttle = progress.throttle();
-        throttle.beginCopy();
-        bandwidthLimit = throttle.limit();
-        qmp.setMigrationCapabilities(
-                true, "return-path", "pause-before-switchover", extraMigrationCapability);
-        qmp.run(
-                "migrate-set-parameters",
-                parameters
-                        .put("max-bandwidth", bandwidthLimit)
-                        .put("downtime-limit", downtimeLimitMillis(0)));
-        var migrate = new Command("migrate", QmpClient.arguments().put("uri", uri));
-        qmp.runAll(
-                omitsDescription
-                        ? Stream.of(StreamDescription.omit(), migrate, StreamDescription.restore())
-                        : Stream.of(migrate));
-        var passCount = 1;
+        var syncThrottle = progress.throttle();
+        syncThrottle.beginCopy();
+        var convergence = new CopyConvergence(memory.usedBytes(), maxThrottle);
+        start(parameters, syncThrottle.limit());
+        var began = TimeMark.now();
         while (true) {
             checkAborted.run();
             var migration = qmp.run("query-migrate");
             var status = migration.path("status").asText();
+            var sample = toSample(migration, began.elapsed());
             if (status.equals("pre-switchover")) {
-                // The guest is paused now, and the limit must not apply to checkpoints either.
-                setBandwidthLimit(SyncRate.UNLIMITED);
+                // The guest is paused now. Neither limit must apply to checkpoints.
+                setParameters(
+                        Map.of(
+                                "max-bandwidth",
+                                SyncRate.UNLIMITED,
+                                "cpu-throttle-initial",
+                                1L,
+                                "max-cpu-throttle",
+                                1L));
                 progress.reportPercent(100);
+                log.info(
+                        "{} sent {} MiB of memory in {} passes, throttled by {}%",
+                        memory.replica().replicaId(),
+                        sample.sentBytes() / QemuImg.MIB,
+                        sample.pass(),
+                        sample.throttle());
                 return;
             }
             throwIfEnded(status, migration);
-            var ram = migration.path("ram");
-            progress.reportPercent(
-                    SyncProgressTracker.percent(
-                            ram.path("total").asLong() - ram.path("remaining").asLong(),
-                            ram.path("total").asLong()));
-            // All-zero pages ("duplicate") count as progress, although their contents are not sent.
-            progress.recordProgress(
-                    ram.path("normal-bytes").asLong()
-                            + ram.path("duplicate").asLong() * ram.path("page-size").asLong(),
-                    ram.path("remaining").asLong());
-            var reportedPassCount = ram.path("dirty-sync-count").asInt();
-            if (reportedPassCount > passCount) {
-                passCount = reportedPassCount;
-                qmp.run(
-                        "migrate-set-parameters",
-                        QmpClient.arguments()
-                                .put("downtime-limit", downtimeLimitMillis(passCount)));
+            convergence.record(sample);
+            measureWriteRate(convergence, sample);
+            if (convergence.isHopeless()) {
+                throw new BusyGuestException(describeDecline(convergence.forecast().orElseThrow()));
             }
-            throttle.recordProgress(ram.path("transferred").asLong());
-            setBandwidthLimit(throttle.limitForMemoryPass(passCount));
+            reportProgress(convergence, sample, progress);
+            syncThrottle.recordProgress(sample.sentBytes());
+            adjust(convergence, sample.pass(), syncThrottle.limitForMemoryPass(sample.pass()));
             Await.sleepMillis(4);
         }
     }
 
-    private void setBandwidthLimit(long limit) {
-        if (limit != bandwidthLimit) {
-            qmp.run("migrate-set-parameters", QmpClient.arguments().put("max-bandwidth", limit));
-            bandwidthLimit = limit;
+    private void reportProgress(
+            CopyConvergence convergence,
+            CopyConvergence.Sample sample,
+            SyncProgressTracker progress) {
+        var remaining = convergence.remainingBytes();
+        if (remaining.isEmpty()) {
+            // No size and no time is promised for a copy that will probably be declined.
+            progress.recordProgress(sample.sentBytes(), 0, 0);
+            return;
+        }
+        // A percentage is never taken back, so the worst is assumed until both rates are known.
+        int passes =
+                convergence.forecast().isPresent() && !isMeasuring
+                        ? 1
+                        : CopyConvergence.EXPECTED_VOLUME;
+        progress.reportPercent(
+                SyncProgressTracker.percent(
+                        sample.pageBytes(), passes * (sample.pageBytes() + remaining.getAsLong())));
+        progress.recordProgress(sample.sentBytes(), sample.pageBytes(), remaining.getAsLong());
+    }
+
+    private void start(ObjectNode parameters, long bandwidthLimit) {
+        qmp.setMigrationCapabilities(
+                true,
+                Stream.of(
+                                Optional.of("return-path"),
+                                Optional.of("pause-before-switchover"),
+                                Optional.of("x-colo").filter(_ -> isLockstep),
+                                Optional.of("auto-converge").filter(_ -> maxThrottle > 0),
+                                Optional.of("xbzrle").filter(_ -> deltaCacheBytes > 0))
+                        .flatMap(Optional::stream)
+                        .toArray(String[]::new));
+        if (deltaCacheBytes > 0) {
+            // The preloaded library doubles this at the switchover.
+            parameters.put("xbzrle-cache-size", deltaCacheBytes / 2);
+        }
+        if (memory.replica().spec().adopted().isEmpty()) {
+            parameters.put("avail-switchover-bandwidth", 0);
+        }
+        parametersInEffect.putAll(
+                Map.of(
+                        "max-bandwidth",
+                        bandwidthLimit,
+                        "downtime-limit",
+                        (long) CopyForecast.pauseLimitMillis(0),
+                        "cpu-throttle-initial",
+                        (long) Math.clamp(maxThrottle, 1, 50),
+                        "max-cpu-throttle",
+                        (long) Math.max(1, maxThrottle)));
+        parametersInEffect.forEach(parameters::put);
+        qmp.run("migrate-set-parameters", parameters);
+        var migrate = new Command("migrate", QmpClient.arguments().put("uri", uri));
+        qmp.runAll(
+                isLockstep
+                        ? Stream.of(StreamDescription.omit(), migrate, StreamDescription.restore())
+                        : Stream.of(migrate));
+        nextMeasurement = TimeMark.after(FIRST_MEASUREMENT);
+    }
+
+    private CopyConvergence.Sample toSample(JsonNode migration, Duration time) {
+        var ram = migration.path("ram");
+        int pass = Math.max(1, ram.path("dirty-sync-count").asInt());
+        long deltaCount = migration.path("xbzrle-cache").path("pages").asLong();
+        if (pass == 1) {
+            // The first pass sends no deltas, and QEMU still counts those of earlier copies.
+            earlierDeltaCount = deltaCount;
+        }
+        return new CopyConvergence.Sample(
+                time,
+                pass,
+                ram.path("normal-bytes").asLong()
+                        + (deltaCount - earlierDeltaCount) * ram.path("page-size").asLong(),
+                ram.path("transferred").asLong(),
+                ram.path("remaining").asLong(),
+                migration.path("cpu-throttle-percentage").asInt());
+    }
+
+    private void measureWriteRate(CopyConvergence convergence, CopyConvergence.Sample sample) {
+        if (isMeasuring) {
+            memory.writeRate()
+                    .ifPresent(rate -> {
+                        isMeasuring = false;
+                        convergence.onWriteRateMeasured(rate);
+                    });
+        } else if (nextMeasurement.hasPassed() && sample.throttle() == 0) {
+            memory.beginMeasuring();
+            isMeasuring = true;
+            nextMeasurement = TimeMark.after(MEASUREMENT_INTERVAL);
         }
     }
 
-    /**
-     * Returns the longest allowed switchover pause. The limit grows with each pass over the guest's
-     * memory, so that the copy finishes even for a write-heavy guest.
-     */
-    static int downtimeLimitMillis(int passCount) {
-        return (int)
-                Math.min(
-                        MAX_DOWNTIME_MILLIS,
-                        MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passCount));
+    private void adjust(CopyConvergence convergence, int pass, long bandwidthLimit) {
+        var parameters = new HashMap<String, Long>();
+        parameters.put("max-bandwidth", bandwidthLimit);
+        parameters.put("downtime-limit", (long) CopyForecast.pauseLimitMillis(pass > 1 ? pass : 0));
+        convergence
+                .forecast()
+                .ifPresent(forecast -> {
+                    parameters.put("cpu-throttle-initial", (long) Math.max(1, forecast.throttle()));
+                    parameters.put(
+                            "cpu-throttle-increment", (long) convergence.throttleIncrement());
+                    if (deltaCacheBytes > 0) {
+                        // QEMU would take the small volume of deltas for the link's speed.
+                        parameters.put("avail-switchover-bandwidth", (long) forecast.linkRate());
+                    }
+                });
+        setParameters(parameters);
     }
 
-    /**
-     * Performs the switchover and waits for the expected migration status.
-     *
-     * @return false on timeout
-     */
-    public boolean completeSwitchover(
-            String expectedStatus, Duration timeout, Runnable checkAborted) {
+    private void setParameters(Map<String, Long> parameters) {
+        var changed = QmpClient.arguments();
+        parameters.forEach((name, value) -> {
+            if (!value.equals(parametersInEffect.put(name, value))) {
+                changed.put(name, value);
+            }
+        });
+        if (!changed.isEmpty()) {
+            qmp.run("migrate-set-parameters", changed);
+        }
+    }
+
+    private String describeDecline(CopyForecast forecast) {
+        return "the memory copy could not keep up%s: %s"
+                .formatted(
+                        maxThrottle > 0
+                                ? ", even with the guest slowed down by %d%%".formatted(maxThrottle)
+                                : "",
+                        forecast.describeRates());
+    }
+
+    /** Performs the switchover, which may take long only while data is being sent. */
+    public void completeSwitchover(String expectedStatus, Runnable checkAborted) {
         qmp.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
-        return Await.until(
-                timeout,
-                () -> {
-                    checkAborted.run();
-                    var migration = qmp.run("query-migrate");
-                    var status = migration.path("status").asText();
-                    if (!status.equals(expectedStatus)) {
-                        throwIfEnded(status, migration);
-                    }
-                    return status.equals(expectedStatus);
-                });
+        var deadline = TimeMark.after(switchoverTimeout);
+        long sentBytes = 0;
+        while (true) {
+            checkAborted.run();
+            var migration = qmp.run("query-migrate");
+            var status = migration.path("status").asText();
+            if (!status.equals(expectedStatus)) {
+                throwIfEnded(status, migration);
+            } else if (!isLockstep || qmp.runState().equals("running")) {
+                return;
+            }
+            long transferred = migration.path("ram").path("transferred").asLong();
+            if (transferred > sentBytes) {
+                sentBytes = transferred;
+                deadline = TimeMark.after(switchoverTimeout);
+            } else if (deadline.hasPassed()) {
+                throw new HypervisorException(
+                        "the end of the memory copy made no progress for %d s; QEMU reports '%s' and '%s'"
+                                .formatted(switchoverTimeout.toSeconds(), status, qmp.runState()),
+                        true);
+            }
+            Await.sleepMillis(Await.POLL_MILLIS);
+        }
     }
 
     private static void throwIfEnded(String status, JsonNode migration) {

@@ -14,7 +14,6 @@ import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncProgressTracker;
-import dev.belay.replica.HypervisorException;
 import java.util.List;
 
 /**
@@ -33,6 +32,7 @@ public final class MigrationSource {
     private final Runnable throwIfCoordinatorUnreachable;
 
     private final QemuSettings settings;
+    private final Replica replica;
     private final PairQmp qmp;
     private final PairState state;
     private final Runnable throwIfAborted;
@@ -61,12 +61,16 @@ public final class MigrationSource {
         this.isLibvirtVm = manifest.spec().adopted().isPresent();
         this.flashWriteDetector = new FlashWriteDetector(qmp, manifest.spec());
         var targetEpoch = state.peer().epoch();
-        // In the BORROWING stage, the guest already accesses the target's disks over the network,
-        // so there is nothing to copy.
+        // After a completed sync, the target is the VM's mirror, and has the mirrored disks.
         diskIndexesToCopy =
-                state.stage() == PairState.Stage.BORROWING
-                        ? List.of()
-                        : DiskFiles.indexesCopiedOnMigration(manifest.spec());
+                DiskFiles.indexesCopiedOnMigration(manifest.spec()).stream()
+                        .filter(diskIndex ->
+                                !state.hasCompletedSync()
+                                        || !manifest.spec()
+                                                .mirroredDiskIndexes()
+                                                .contains(diskIndex))
+                        .toList();
+        this.replica = replica;
         diskSync =
                 new DiskSyncJobs(
                         settings,
@@ -95,9 +99,7 @@ public final class MigrationSource {
             new ResumeGuard(qmp).install();
         }
         flashWriteDetector.startTracking();
-        // Without auto-converge, a guest that dirties memory faster than it is sent would never
-        // migrate.
-        var memoryCopy = new MemoryCopy(qmp, state.secondaryAddress(), "auto-converge");
+        var memoryCopy = MemoryCopy.forMigration(settings, replica, qmp, state.secondaryAddress());
         memoryCopy.copyUntilSwitchover(
                 QmpClient.arguments(),
                 diskIndexesToCopy.isEmpty() ? progressBetween(0, 100) : progressBetween(50, 100),
@@ -106,16 +108,7 @@ public final class MigrationSource {
         flashWriteDetector.throwIfWritten();
         throwIfCoordinatorUnreachable.run();
         diskSync.finish();
-        if (!memoryCopy.completeSwitchover(
-                "completed", settings.pairs().finalPauseTimeout(), throwIfAborted)) {
-            throw new HypervisorException(
-                    "the transfer to the other server did not finish within "
-                            + settings.pairs().finalPauseTimeout().toMillis()
-                            + " ms; QEMU reports '"
-                            + qmp.migrationStatus()
-                            + "'",
-                    true);
-        }
+        memoryCopy.completeSwitchover("completed", throwIfAborted);
         timer.lap("paused the guest and sent the remaining state");
         return timer.timings();
     }

@@ -67,6 +67,21 @@ public final class MigrationTarget {
      */
     public List<Timing> resumeGuest(Await.Step unblockNetworkOutput) throws IOException {
         var timer = new LapTimer();
+        takeOverGuest();
+        timer.lap("opened the shared disks");
+        unblockNetworkOutput.run();
+        if (replica.spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).removeFromTarget();
+        }
+        qmp.run("cont");
+        timer.lap("unblocked network output and resumed the guest");
+        Takeover.announceGuest(qmp, replica.spec().nics().size());
+        qmp.setMigrationCapabilities(false, "return-path");
+        return timer.timings();
+    }
+
+    /** Does everything for a committed migration that precedes the guest's first instruction. */
+    public void takeOverGuest() throws IOException {
         if (!hasReceivedGuest()) {
             throw new HypervisorException(
                     replica.replicaId()
@@ -79,18 +94,8 @@ public final class MigrationTarget {
         }
         openSharedDisks();
         new SharedDisks(settings, replica.replicaId(), replica.spec()).recordWriter();
-        timer.lap("opened the shared disks");
         new DiskFiles(settings).markInUse(replica.replicaId());
         replica.attachTapsToBridges();
-        unblockNetworkOutput.run();
-        if (replica.spec().adopted().isPresent()) {
-            new ResumeGuard(qmp).removeFromTarget();
-        }
-        qmp.run("cont");
-        timer.lap("unblocked network output and resumed the guest");
-        Takeover.announceGuest(qmp, replica.spec().nics().size());
-        qmp.setMigrationCapabilities(false, "return-path");
-        return timer.timings();
     }
 
     /**

@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,13 +48,16 @@ public final class DiskComparison {
     private final Epoch peerEpoch;
     private final List<Integer> diskIndexes;
     private final String bitmapName;
+    private final IntFunction<String> sourceNodeName;
 
     public DiskComparison(
             QemuSettings settings,
             Manifest manifest,
             PairQmp qmp,
             Epoch peerEpoch,
-            List<Integer> diskIndexes) {
+            List<Integer> diskIndexes,
+            IntFunction<String> sourceNodeName) {
+        this.sourceNodeName = sourceNodeName;
         this.settings = settings;
         this.manifest = manifest;
         this.qmp = qmp;
@@ -117,7 +121,7 @@ public final class DiskComparison {
     }
 
     private String localNodeName(int diskIndex) {
-        return QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch());
+        return sourceNodeName.apply(diskIndex);
     }
 
     /**

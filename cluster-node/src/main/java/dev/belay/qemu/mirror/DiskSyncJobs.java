@@ -66,6 +66,7 @@ public final class DiskSyncJobs {
     private final ReplicaId peer;
     private final Epoch peerEpoch;
     private final List<Integer> diskIndexes;
+    private final IntFunction<String> sourceNodeName;
     private final IntFunction<String> targetNodeName;
     private final TargetNodeFactory targetNodeFactory;
     private final DiskComparison comparison;
@@ -96,9 +97,30 @@ public final class DiskSyncJobs {
      */
     private List<Integer> resyncingIndexes = List.of();
 
+    /** Creates an instance for a guest that writes only to its local copies. */
+    public DiskSyncJobs(
+            QemuSettings settings,
+            Replica replica,
+            PairQmp qmp,
+            ReplicaId peer,
+            List<Integer> diskIndexes,
+            IntFunction<String> targetNodeName,
+            TargetNodeFactory targetNodeFactory) {
+        this(
+                settings,
+                replica,
+                qmp,
+                peer,
+                diskIndexes,
+                diskIndex -> QemuCommand.localCopyNodeName(diskIndex, replica.replicaId().epoch()),
+                targetNodeName,
+                targetNodeFactory);
+    }
+
     /**
      * Creates an instance without starting any job.
      *
+     * @param sourceNodeName maps a disk index to the name of the node that the guest writes to
      * @param targetNodeName maps a disk index to the name of the node that receives the copy.
      *     {@link #finish} does not delete that node.
      */
@@ -108,8 +130,10 @@ public final class DiskSyncJobs {
             PairQmp qmp,
             ReplicaId peer,
             List<Integer> diskIndexes,
+            IntFunction<String> sourceNodeName,
             IntFunction<String> targetNodeName,
             TargetNodeFactory targetNodeFactory) {
+        this.sourceNodeName = sourceNodeName;
         this.settings = settings;
         this.replica = replica;
         this.manifest = replica.manifest();
@@ -119,7 +143,8 @@ public final class DiskSyncJobs {
         this.diskIndexes = diskIndexes;
         this.targetNodeName = targetNodeName;
         this.targetNodeFactory = targetNodeFactory;
-        this.comparison = new DiskComparison(settings, manifest, qmp, peerEpoch, diskIndexes);
+        this.comparison =
+                new DiskComparison(settings, manifest, qmp, peerEpoch, diskIndexes, sourceNodeName);
         this.limits = new BlockJobLimits(qmp, SyncThrottle.none(), diskIndexes.size());
     }
 
@@ -139,7 +164,7 @@ public final class DiskSyncJobs {
                             qmp,
                             peer,
                             peerAddress,
-                            !diskIndexes.isEmpty(),
+                            copiesMirroredDisks(),
                             throwIfAborted);
             this.guard = Optional.of(guard);
             chooseBlocksToCopy(peerAddress, guard, progress, throwIfAborted);
@@ -148,6 +173,11 @@ public final class DiskSyncJobs {
             throw new HypervisorException(
                     "the disk copies could not be checked: " + e.getMessage(), true);
         }
+    }
+
+    /** A migration to the mirror copies only the ephemeral disks. */
+    private boolean copiesMirroredDisks() {
+        return manifest.spec().mirroredDiskIndexes().stream().anyMatch(diskIndexes::contains);
     }
 
     private void chooseBlocksToCopy(
@@ -270,7 +300,7 @@ public final class DiskSyncJobs {
                                                 manifest.replicaId().epoch()),
                                 throwIfAborted));
             }
-            if (diskIndex.equals(diskIndexes.getFirst())) {
+            if (diskIndex.equals(diskIndexes.getFirst()) && copiesMirroredDisks()) {
                 // As late as possible, because the peer's old copy is unusable from here on.
                 IntactDisks.eraseOn(peerAddress);
             }
@@ -299,7 +329,7 @@ public final class DiskSyncJobs {
     }
 
     private long bytesToRead(int diskIndex, Map<Integer, ChunkSet> selectedChunks) {
-        var localNode = QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch());
+        var localNode = sourceNodeName.apply(diskIndex);
         return resyncBitmap
                 .map(bitmap -> qmp.dirtyBytesByBitmap(localNode).getOrDefault(bitmap, 0L))
                 .or(() -> Optional.ofNullable(selectedChunks.get(diskIndex)).map(ChunkSet::bytes))
@@ -307,9 +337,7 @@ public final class DiskSyncJobs {
     }
 
     private Stream<String> localNodeNames() {
-        return diskIndexes.stream()
-                .map(diskIndex ->
-                        QemuCommand.localCopyNodeName(diskIndex, manifest.replicaId().epoch()));
+        return diskIndexes.stream().map(sourceNodeName::apply);
     }
 
     private boolean allDisksHaveBitmap(String bitmap) {
@@ -350,10 +378,7 @@ public final class DiskSyncJobs {
                 "blockdev-backup",
                 limits.backupArguments()
                         .put("job-id", PairQemuArguments.resyncJobId(diskIndex, peerEpoch))
-                        .put(
-                                "device",
-                                QemuCommand.localCopyNodeName(
-                                        diskIndex, manifest.replicaId().epoch()))
+                        .put("device", sourceNodeName.apply(diskIndex))
                         .put("target", PairQemuArguments.resyncNodeName(diskIndex, peerEpoch))
                         .put("sync", "bitmap")
                         .put("bitmap", bitmap)

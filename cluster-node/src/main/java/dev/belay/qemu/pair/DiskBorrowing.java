@@ -71,7 +71,7 @@ final class DiskBorrowing {
     private void switchAllDisks() throws IOException {
         // QMP's "yank" closes the connections to the local disks. Pending local writes then fail,
         // which pauses the guest. An idle guest needs the explicit "stop" command.
-        qmp.yank(instance -> isLocalBlockNode(instance.path("node-name").asText()));
+        disconnectLocalDisks();
         qmp.run("stop");
         for (var diskIndex : diskIndexes) {
             switchDisk(diskIndex, qmp.blockNodes());
@@ -83,6 +83,10 @@ final class DiskBorrowing {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, mirrorEpoch));
             qmp.deleteBlockNodes(List.of(QemuCommand.localCopyNodeName(diskIndex, localEpoch)));
         }
+    }
+
+    void disconnectLocalDisks() {
+        qmp.yank(instance -> isLocalBlockNode(instance.path("node-name").asText()));
     }
 
     private boolean isLocalBlockNode(String node) {

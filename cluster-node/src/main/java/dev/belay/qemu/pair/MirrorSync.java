@@ -78,29 +78,10 @@ public final class MirrorSync {
         timer.lap(diskSync.awaitReady(progress, throwIfAborted));
         member.eventHandler().onReplicationStarting();
         throwIfAborted.run();
-        for (var diskIndex : diskIndexes) {
-            qmp.run(
-                    "blockdev-add",
-                    PairQemuArguments.mirrorDiskNode(
-                            PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch),
-                            manifest,
-                            diskIndex,
-                            mirrorEpoch,
-                            mirrorAddress));
-            qmp.run(
-                    "blockdev-add",
-                    PairQemuArguments.quorumNode(
-                            diskIndex,
-                            mirrorEpoch,
-                            PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch)));
-            qmp.runAll(
-                    RollingBitmaps.addBitmapCommands(
-                            PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch)));
-        }
+        var disks = new MirroredDisks(settings, manifest, qmp, mirrorEpoch);
+        disks.addQuorumNodes(mirrorAddress);
         diskSync.removeBitmaps();
-        diskIndexes.forEach(diskIndex ->
-                qmp.switchDiskTo(
-                        diskIndex, PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch)));
+        disks.switchToQuorumNodes();
         diskSync.finish();
         qmp.deleteBlockNodes(
                 diskIndexes.stream()

@@ -62,7 +62,8 @@ public final class PairEventHandler implements PairListener {
     public void onEvent(String name, JsonNode data) {
         switch (name) {
             case "COLO_EXIT" -> {
-                if (data.path("reason").asText().equals("error")) {
+                if (data.path("reason").asText().equals("error")
+                        && !member.state().secondaryAddress().isMirror()) {
                     peerLossHandler.onPeerLost(
                             "the checkpoint stream was interrupted by a failure of QEMU, the relay or the network");
                 }
@@ -121,11 +122,14 @@ public final class PairEventHandler implements PairListener {
     /**
      * Handles an I/O error that paused the guest before this node process connected to QEMU. If the
      * VM has a mirror, this method resumes the guest to make the failing disk report the error
-     * again. If a sync was in progress, the cleanup of that sync resumes the guest instead.
+     * again. If a sync or conversion was in progress, its cleanup resumes the guest instead.
      */
     @Override
     public boolean tryHandleMissedIoError() {
         var stage = member.state().stage();
+        if (member.state().isConverting()) {
+            return true;
+        }
         if (stage == PairState.Stage.MIRRORED || isBorrowingMirrorDisks()) {
             Thread.ofVirtual()
                     .name("try-" + member.replica().replicaId().vm())
@@ -152,6 +156,11 @@ public final class PairEventHandler implements PairListener {
         }
         if (isBorrowingMirrorDisks()) {
             peerLossHandler.onPeerLost("a write to its disks failed");
+            return true;
+        }
+        if (state.isConverting() && !peerLossHandler.isLeavingPair()) {
+            // The error recurs when the guest resumes with a plain mirror.
+            member.onGuestWriteFailedInConversion();
             return true;
         }
         boolean writesToBothCopies = replicationStarting || state.hasCompletedSync();
@@ -184,7 +193,8 @@ public final class PairEventHandler implements PairListener {
         Thread.ofVirtual()
                 .name("try-" + member.replica().replicaId().vm())
                 .start(() -> {
-                    if (Await.sleepMillis(Duration.ofNanos(remainingNanos).toMillis() + 1)) {
+                    if (Await.sleepMillis(Duration.ofNanos(remainingNanos).toMillis() + 1)
+                            && canResumeGuest()) {
                         member.qmp().tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                     }
                 });
@@ -214,7 +224,9 @@ public final class PairEventHandler implements PairListener {
 
     @Override
     public boolean canResumeGuest() {
-        return member.state().stage() == PairState.Stage.MIRRORED && peerLossHandler.isPaired();
+        return member.state().stage() == PairState.Stage.MIRRORED
+                && !member.state().isConverting()
+                && peerLossHandler.isPaired();
     }
 
     @Override

@@ -1,7 +1,9 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.decision.status.Concern;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Threads;
@@ -13,6 +15,7 @@ import dev.belay.qemu.lockstep.CheckpointTracker;
 import dev.belay.qemu.lockstep.RelayProcess;
 import dev.belay.qemu.mirror.CopyPair;
 import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
@@ -79,6 +82,7 @@ public final class PairMember {
     private volatile PairState state;
     private volatile boolean hasBegunBorrowing;
     private volatile boolean diskStalled;
+    private volatile boolean hasGuestWriteFailed;
 
     /**
      * Ensures that the transition to LOCKSTEP_SECONDARY either completes before {@link
@@ -214,7 +218,10 @@ public final class PairMember {
         // call, because a disk verification may be using checksums later.
         if (!syncCompleted.isDone()) {
             ChecksumProvider.stopOfferingChecksums(replica);
-            replica.changes().onSyncCompleted();
+            // A conversion compares nothing, so it must not end a suspicion.
+            if (state.conversion().isEmpty()) {
+                replica.changes().onSyncCompleted();
+            }
         }
     }
 
@@ -234,6 +241,15 @@ public final class PairMember {
         return state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
                 ? checkpoints.statistics()
                 : Optional.empty();
+    }
+
+    /** Thread-safe. */
+    public Optional<Concern> stallConcern() {
+        return checkpoints
+                .stallConcern()
+                .filter(_ ->
+                        state.stage() == PairState.Stage.LOCKSTEP_PRIMARY
+                                && !peerLossHandler.isLeavingPair());
     }
 
     public void start() {
@@ -329,6 +345,41 @@ public final class PairMember {
         }
     }
 
+    /**
+     * Hands the replica over to the member for its next role, or throws if the peer is lost. A
+     * secondary is lost to that role as soon as it may have prepared a takeover.
+     */
+    public void handOver(Await.Step startSuccessor) throws IOException {
+        synchronized (transitionLock) {
+            if (state.isSecondary()) {
+                peerLossHandler.leaveIntactPair();
+            }
+            // In this order, because one of the two must handle each of the guest's errors.
+            startSuccessor.run();
+            beginLeavingPair();
+        }
+    }
+
+    /** Records a conversion before anything is changed for it, or its end. */
+    public void setConversion(Optional<PairState.Conversion> conversion) throws IOException {
+        hasGuestWriteFailed = false;
+        setState(state.withConversion(conversion));
+    }
+
+    void onGuestWriteFailedInConversion() {
+        hasGuestWriteFailed = true;
+    }
+
+    /** Throws if the conversion must make way for the handling of a failure. */
+    public void requireIntact() {
+        if (!peerLossHandler.isPeerHealthy()) {
+            throw new HypervisorException("the servers lost contact", true);
+        }
+        if (hasGuestWriteFailed) {
+            throw new HypervisorException("a write of the guest failed", true);
+        }
+    }
+
     public void becomeStandalone() throws IOException {
         beginLeavingPair();
         PairState.delete(replica.files());
@@ -392,7 +443,9 @@ public final class PairMember {
      * for an incoming migration of the guest.
      */
     public void setSecondaryAddress(PairAddress address) throws IOException {
-        setState(new PairState(state.stage(), state.peer(), address));
+        setState(
+                new PairState(state.stage(), state.peer(), address)
+                        .withConversion(state.conversion()));
     }
 
     /** Returns whether reporting the mirror as lost would restart the guest. */
@@ -410,12 +463,14 @@ public final class PairMember {
     }
 
     /**
-     * Returns whether this member is a primary whose writes reach both copies. This method does not
-     * query QEMU or the peer.
+     * Returns whether this member is a primary whose writes reach both copies. The result is false
+     * during a conversion, whose guest may already run elsewhere. This method does not query QEMU
+     * or the peer.
      */
     public boolean writesToBothCopies() {
         return (state.stage() == PairState.Stage.MIRRORED
                         || state.stage() == PairState.Stage.LOCKSTEP_PRIMARY)
+                && !state.isConverting()
                 && replica.isRunning()
                 && peerLossHandler.isPeerHealthy();
     }
@@ -430,8 +485,32 @@ public final class PairMember {
                 listener.accept(
                         new ReplicaEvent.DiskUnresponsive(
                                 replica.replicaId(), "its disk is not responding"));
+                if (state.isConverting() && peerLossHandler.isPeerHealthy() && canBorrowDisks()) {
+                    Thread.ofVirtual()
+                            .name("disconnect-" + replica.replicaId().vm())
+                            .start(this::failHungWrites);
+                }
             }
         });
+    }
+
+    private boolean canBorrowDisks() {
+        return replica.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
+    /**
+     * A conversion must be undone before the guest can borrow the mirror's disks, and QEMU cannot
+     * do that while a write hangs. A failed write is kept, and retried on the mirror.
+     */
+    private void failHungWrites() {
+        try {
+            new DiskBorrowing(this).disconnectLocalDisks();
+        } catch (HypervisorException | QmpException e) {
+            log.warn(
+                    "{} could not disconnect its hung disks: {}",
+                    replica.replicaId(),
+                    e.toString());
+        }
     }
 
     /**
@@ -467,6 +546,7 @@ public final class PairMember {
         runUnlessLeavingPair(() -> {
             markDisksSynced();
             transitionTo(PairState.Stage.LOCKSTEP_SECONDARY);
+            replica.setAwaitingMigration(false);
             replica.watchdogs().enablePausing(sharedDiskPause);
             syncCompleted.complete(null);
         });

@@ -149,7 +149,7 @@ final class PairMonitor {
     }
 
     private void pollStatus(QmpClient client) {
-        var awaitingLockstep = member.state().stage() == PairState.Stage.PREPARED;
+        var awaitingLockstep = member.state().isSecondary() && !member.state().isLockstep();
         if (member.state().isLockstep() && !lockstepObserved) {
             client.execute("query-migrate", PairQmp.DEFAULT_TIMEOUT)
                     .whenComplete((reply, _) -> {

@@ -1,8 +1,11 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.model.ReplicaId;
+import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.network.PacketFilter;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -107,7 +110,14 @@ public final class PairVouching {
         }
         // Recheck the connections to the peer. If the local QEMU and this process were both paused,
         // the peer may have continued alone in the meantime.
-        monitor.recheckConnections(qmp, QMP_TIMEOUT);
+        try {
+            monitor.recheckConnections(qmp, QMP_TIMEOUT);
+        } catch (QmpException _) {
+            // A secondary answers only out of band while it loads a large checkpoint.
+            Await.result(
+                    qmp.executeOutOfBand(
+                            "query-yank", QmpClient.arguments(), QMP_TIMEOUT.dividedBy(2)));
+        }
         member.runUnlessLeavingPair(() -> {
             long vouchedDeadline = vouchedUntil;
             if (!canVouchFor(member.state().peer()) || vouchedDeadline < BootClock.nanos()) {

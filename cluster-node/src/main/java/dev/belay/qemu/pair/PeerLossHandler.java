@@ -99,6 +99,25 @@ public final class PeerLossHandler {
         action.run();
     }
 
+    /** Marks the member as leaving, unless it has begun to handle a loss. */
+    synchronized void leaveIntactPair() {
+        if (peerLost || outputBlocked) {
+            throw new HypervisorException("it has lost contact with the primary", true);
+        }
+        leavingPair = true;
+    }
+
+    /** Reports the loss that the previous member for the same peer has seen, if any. */
+    public void inheritLoss(PeerLossHandler previous) {
+        if (previous.hasSeenLoss()) {
+            onPeerLost("contact was lost during a change of roles");
+        }
+    }
+
+    private synchronized boolean hasSeenLoss() {
+        return peerLost || outputBlocked;
+    }
+
     /** Discards an earlier loss, which is irrelevant once the guest runs on the peer's disks. */
     synchronized void clearLoss() {
         peerLost = false;

@@ -3,6 +3,8 @@ package dev.belay.qemu.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.LapTimer;
@@ -22,8 +24,11 @@ import dev.belay.qemu.replication.StreamDescription;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -41,57 +46,102 @@ public final class PrimaryDetacher {
             Set.of("io-error", "paused", "postmigrate");
 
     private final PairQmp qmp;
+    private final VmSpec spec;
     private final Epoch localEpoch;
-    private final Epoch peerEpoch;
-    private final String missedWritesBitmap;
+
+    /** There are two while a mirror is being replaced. */
+    private final List<Epoch> peerEpochs;
+
     private final boolean isLockstep;
     private final RelayFilters nicFilters;
     private final int diskCount;
     private final RelayProcess relay;
     private final TpmSaver tpmSaver;
-    private final boolean isLibvirtVm;
 
     public PrimaryDetacher(Replica replica, PairQmp qmp, PairState state) {
         this.qmp = qmp;
+        this.spec = replica.spec();
         this.localEpoch = replica.replicaId().epoch();
-        this.peerEpoch = state.peer().epoch();
-        this.missedWritesBitmap = PairQemuArguments.missedWritesBitmapName(peerEpoch);
-        this.isLockstep = state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
-        this.nicFilters = new RelayFilters(qmp, replica.spec().nics().size());
-        this.diskCount = replica.spec().disks().size();
+        this.peerEpochs =
+                Stream.concat(
+                                Stream.of(state.peer()),
+                                state.conversion().map(PairState.Conversion::peer).stream())
+                        .map(ReplicaId::epoch)
+                        .distinct()
+                        .toList();
+        this.isLockstep =
+                state.conversion()
+                                .map(PairState.Conversion::address)
+                                .orElse(state.secondaryAddress())
+                                .purpose()
+                        == PairPurpose.LOCKSTEP;
+        this.nicFilters = new RelayFilters(qmp, spec.nics().size());
+        this.diskCount = spec.disks().size();
         this.relay = new RelayProcess(replica.files().relay());
         this.tpmSaver = replica.tpmSaver();
-        this.isLibvirtVm = replica.spec().adopted().isPresent();
     }
 
     /**
      * Turns the primary into a standalone running replica. This works both in lockstep and at any
-     * point during a sync, and can be retried after a failure.
+     * point during a sync or conversion, and can be retried after a failure.
      *
      * @param unblockOutput unblocks the guest's network output. This step runs before the relay
      *     releases the guest's buffered packets.
      */
     public void detach(LapTimer timer, Await.Step unblockOutput) throws IOException {
+        var migrationStatus = stopTransfers(_ -> false);
+        Await.runConcurrently(() -> peerEpochs.forEach(this::removeQuorumNodes), unblockOutput);
+        timer.lap("detached the other server's disks");
+        endLockstep(migrationStatus);
+        ensureGuestResumes();
+        timer.lap("resumed the guest without lockstep");
+        cleanUp(_ -> false);
+    }
+
+    /**
+     * Undoes everything but the direct connection to the mirror, and leaves a paused guest paused.
+     * No disk may lead through a secondary anymore. This can be retried after a failure.
+     */
+    void keepOnlyMirror(Epoch mirrorEpoch) {
+        var mirrorNodes =
+                spec.mirroredDiskIndexes().stream()
+                        .flatMap(diskIndex ->
+                                Stream.of(
+                                        PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch),
+                                        PairQemuArguments.switchNodeName(diskIndex, mirrorEpoch),
+                                        PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch),
+                                        PairQemuArguments.localNodeName(diskIndex, mirrorEpoch)))
+                        .collect(Collectors.toSet());
+        endLockstep(stopTransfers(mirrorNodes::contains));
+        cleanUp(mirrorNodes::contains);
+    }
+
+    /** Switches the disks from an outdated mirror to the local copy. The guest must be paused. */
+    void leaveMirror(Epoch mirrorEpoch) {
+        qmp.yank(instance ->
+                PairQemuArguments.isPeerDiskNode(instance.path("node-name").asText(), mirrorEpoch));
+        removeQuorumNodes(mirrorEpoch);
+    }
+
+    /** Returns QEMU's final migration status. */
+    private String stopTransfers(Predicate<String> keepsNode) {
         // Close the connections to the peer first, because QEMU's main loop may block on a hung
         // secondary and stop responding.
-        qmp.yank(this::isPeerConnection);
+        qmp.yank(instance ->
+                isPeerConnection(instance) && !keepsNode.test(instance.path("node-name").asText()));
         if (isLockstep && !relay.isResponding()) {
             relay.kill();
             qmp.yank(instance -> RelayFilters.isLegacyPeerChardev(instance.path("id").asText()));
         }
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
-        if (isLibvirtVm) {
+        if (spec.adopted().isPresent()) {
             new ResumeGuard(qmp).allowResumeOnMigrationSource();
         }
-        cancelSyncJobs();
-        Await.runConcurrently(
-                () -> {
-                    for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
-                        removeQuorumNode(diskIndex);
-                    }
-                },
-                unblockOutput);
-        timer.lap("detached the other server's disks");
+        peerEpochs.forEach(this::cancelSyncJobs);
+        return migrationStatus;
+    }
+
+    private void endLockstep(String migrationStatus) {
         if (isLockstep) {
             nicFilters.stopCapturing();
             relay.releaseFrames();
@@ -99,34 +149,49 @@ public final class PrimaryDetacher {
         }
         if (migrationStatus.equals("colo")) {
             qmp.tryRun("x-colo-lost-heartbeat", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
+            // QEMU still uses the replication nodes, and takes no new settings, until then.
+            Await.until(RESUME_TIMEOUT, () -> !qmp.migrationStatus().equals("colo"));
         }
-        ensureGuestResumes();
-        timer.lap("resumed the guest without lockstep");
+    }
+
+    private void cleanUp(Predicate<String> keepsNode) {
         if (isLockstep) {
             nicFilters.disconnect();
             relay.kill();
             // The node process may have died just as it started the memory copy.
             qmp.runAll(Stream.of(StreamDescription.restore()));
         }
-        for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
-            qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
-            // An aborted sync leaves its bitmap of differing blocks behind. Remove it, since the
-            // next sync compares the disks again.
-            qmp.tryRun(
-                    "block-dirty-bitmap-remove",
-                    PairQmp.bitmapRef(
-                            QemuCommand.localCopyNodeName(diskIndex, localEpoch),
-                            PairQemuArguments.diffBitmapName(peerEpoch)),
-                    PairQmp.DEFAULT_TIMEOUT);
+        for (var peerEpoch : peerEpochs) {
+            for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
+                qmp.deleteBlockNodes(
+                        PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch).stream()
+                                .filter(keepsNode.negate())
+                                .toList());
+                // An aborted sync leaves its bitmap of differing blocks behind. Remove it, since
+                // the next sync compares the disks again.
+                qmp.tryRun(
+                        "block-dirty-bitmap-remove",
+                        PairQmp.bitmapRef(
+                                QemuCommand.localCopyNodeName(diskIndex, localEpoch),
+                                PairQemuArguments.diffBitmapName(peerEpoch)),
+                        PairQmp.DEFAULT_TIMEOUT);
+            }
         }
         qmp.setMigrationCapabilities(
-                false, "x-colo", "return-path", "pause-before-switchover", "auto-converge");
+                false,
+                "x-colo",
+                "return-path",
+                "pause-before-switchover",
+                "auto-converge",
+                "xbzrle");
     }
 
     private boolean isPeerConnection(JsonNode yankInstance) {
         return yankInstance.path("type").asText().equals("migration")
-                || PairQemuArguments.isPeerDiskNode(
-                        yankInstance.path("node-name").asText(), peerEpoch);
+                || peerEpochs.stream()
+                        .anyMatch(epoch ->
+                                PairQemuArguments.isPeerDiskNode(
+                                        yankInstance.path("node-name").asText(), epoch));
     }
 
     /**
@@ -134,7 +199,7 @@ public final class PrimaryDetacher {
      * use-after-free in QEMU 11.1: if a mirror job ends while a write is waiting for it, the write
      * updates the job's freed bitmap.
      */
-    private void cancelSyncJobs() {
+    private void cancelSyncJobs(Epoch peerEpoch) {
         var jobs = qmp.blockJobs().keySet();
         var syncJobs =
                 IntStream.range(0, diskCount)
@@ -169,12 +234,19 @@ public final class PrimaryDetacher {
         qmp.tryRun("job-dismiss", QmpClient.arguments().put("id", jobId), PairQmp.DEFAULT_TIMEOUT);
     }
 
+    private void removeQuorumNodes(Epoch peerEpoch) {
+        for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
+            removeQuorumNode(diskIndex, peerEpoch);
+        }
+    }
+
     /**
      * Switches a disk from QEMU's quorum block node, which writes to both servers, to the local
      * copy. The writes that the peer may have missed are collected in a dirty bitmap for the next
      * sync.
      */
-    private void removeQuorumNode(int diskIndex) {
+    private void removeQuorumNode(int diskIndex, Epoch peerEpoch) {
+        var missedWritesBitmap = PairQemuArguments.missedWritesBitmapName(peerEpoch);
         var nodes = qmp.blockNodes();
         var localNode = QemuCommand.localCopyNodeName(diskIndex, localEpoch);
 
@@ -189,7 +261,10 @@ public final class PrimaryDetacher {
                     peerEpoch,
                     nodes,
                     node ->
-                            node.equals(PairQemuArguments.replicationNodeName(diskIndex, peerEpoch))
+                            node.equals(PairQemuArguments.switchNodeName(diskIndex, peerEpoch))
+                                    || node.equals(
+                                            PairQemuArguments.replicationNodeName(
+                                                    diskIndex, peerEpoch))
                                     || node.equals(
                                             PairQemuArguments.remoteNodeName(
                                                     diskIndex, peerEpoch)));
@@ -211,7 +286,11 @@ public final class PrimaryDetacher {
      * Waits until the guest runs. Resumes the guest explicitly if QEMU has left it paused, for
      * example after a failed write.
      */
-    private void ensureGuestResumes() {
+    void ensureGuestResumes() {
+        ensureGuestResumes(Set.of());
+    }
+
+    private void ensureGuestResumes(Set<String> statesAcceptedAfterResuming) {
         var start = TimeMark.now();
         var resumed =
                 Await.until(
@@ -222,6 +301,9 @@ public final class PrimaryDetacher {
                             if (PAUSED_RUN_STATES.contains(runState)
                                     || (autoResumeOverdue && !hasResumed(runState))) {
                                 qmp.tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
+                                if (statesAcceptedAfterResuming.contains(runState)) {
+                                    return true;
+                                }
                             }
                             return hasResumed(runState);
                         });
@@ -229,6 +311,14 @@ public final class PrimaryDetacher {
             throw new HypervisorException(
                     "the guest did not resume; QEMU reports '" + qmp.runState() + "'", true);
         }
+    }
+
+    /**
+     * Resumes a guest that has a mirror. A write that fails again pauses it at once, which is then
+     * handled as at any other time.
+     */
+    void resumeMirroredGuest() {
+        ensureGuestResumes(Set.of("io-error"));
     }
 
     /**

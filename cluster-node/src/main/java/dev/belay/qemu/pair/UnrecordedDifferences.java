@@ -26,7 +26,13 @@ public final class UnrecordedDifferences {
         var peerEpoch = member.state().peer().epoch();
         var diskIndexes = manifest.spec().mirroredDiskIndexes();
         var comparison =
-                new DiskComparison(settings, manifest, member.qmp(), peerEpoch, diskIndexes);
+                new DiskComparison(
+                        settings,
+                        manifest,
+                        member.qmp(),
+                        peerEpoch,
+                        diskIndexes,
+                        diskIndex -> PairQemuArguments.quorumNodeName(diskIndex, peerEpoch));
         for (int diskIndex : diskIndexes) {
             var disk = manifest.spec().disks().get(diskIndex).name();
             var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);

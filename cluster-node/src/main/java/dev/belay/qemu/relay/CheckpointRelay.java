@@ -19,9 +19,6 @@ final class CheckpointRelay {
     /** The last byte of a request for a checkpoint. A checkpoint itself always ends with a zero. */
     private static final byte END_OF_REQUEST = 1;
 
-    /** The primary stays paused until the rest of its checkpoint fits into this buffer. */
-    private static final int MAX_CHECKPOINT_BUFFER_BYTES = 64 << 20;
-
     /** Small, because QEMU plans the last pause of a sync by how fast its data is accepted. */
     private static final int MAX_SYNC_BUFFER_BYTES = 64 << 10;
 
@@ -54,10 +51,17 @@ final class CheckpointRelay {
     private long primaryPausedAt;
     private long lastStateAt;
     private boolean isOnDemand;
+    private boolean resumesEarly;
+    private long backlogNanos;
+    private long lastAdvanceAt;
+
+    /** Since when output has been waiting for the next checkpoint, or for the current one. */
+    private long neededSince = OutputComparison.NEVER;
 
     private long checkpointCount;
     private long onDemandCount;
     private long sentBytes;
+    private long sentBytesAtPause;
     private long longestNanos;
 
     CheckpointRelay(EventLoop loop, RelayOptions options, PairConnections pair, List<NicRelay> nics)
@@ -75,9 +79,18 @@ final class CheckpointRelay {
         loop.listen(options.files().migrationSocket(), primary::attach);
     }
 
+    /** The primary stays paused until the rest of its checkpoint fits into the buffer. */
     private boolean hasBufferSpace() {
-        return secondary.queuedBytes()
-                < (phase == Phase.SYNCING ? MAX_SYNC_BUFFER_BYTES : MAX_CHECKPOINT_BUFFER_BYTES);
+        long queued = secondary.queuedBytes();
+        return queued
+                < (phase == Phase.SYNCING
+                        ? MAX_SYNC_BUFFER_BYTES
+                        : schedule.bufferBytes(
+                                checkpointBytes() - queued, loop.now() - primaryPausedAt));
+    }
+
+    private long checkpointBytes() {
+        return sentBytes - sentBytesAtPause;
     }
 
     /** Returns whether the primary may be running from a checkpoint that is not loaded yet. */
@@ -105,7 +118,11 @@ final class CheckpointRelay {
             phase = Phase.SENDING;
             nics.forEach(NicRelay::onPrimaryStopped);
             sendToPrimary(RECEIVED);
-            sendToPrimary(LOADED);
+            backlogNanos = 0;
+            resumesEarly = schedule.mayResumeEarly();
+            if (resumesEarly) {
+                sendToPrimary(LOADED);
+            }
         }
     }
 
@@ -141,12 +158,17 @@ final class CheckpointRelay {
             nics.forEach(NicRelay::onSecondaryStopped);
         } else if (phase == Phase.SENDING && code == RECEIVED) {
             phase = Phase.LOADING;
-            schedule.onPrimaryResumed(primaryPausedAt, lastStateAt);
+            schedule.onStateSent(primaryPausedAt, loop.now(), checkpointBytes(), backlogNanos);
             nics.forEach(NicRelay::releaseCheckpointedFrames);
         } else if (phase == Phase.LOADING && code == LOADED) {
+            if (!resumesEarly) {
+                sendToPrimary(LOADED);
+            }
+            schedule.onPrimaryResumed(primaryPausedAt, resumesEarly ? lastStateAt : loop.now());
             checkpointCount++;
             onDemandCount += isOnDemand ? 1 : 0;
-            longestNanos = Math.max(longestNanos, loop.now() - startedAt);
+            longestNanos = Math.max(longestNanos, currentStall());
+            neededSince = OutputComparison.NEVER;
             schedule.onCheckpointCompleted(startedAt, loop.now());
             onSecondaryRunning();
         } else {
@@ -163,6 +185,9 @@ final class CheckpointRelay {
      * Takes any step that no message triggers, and returns when to call this again at the latest.
      */
     long advance() {
+        long now = loop.now();
+        backlogNanos += secondary.isBlocked() ? now - lastAdvanceAt : 0;
+        lastAdvanceAt = now;
         if (pair.failure().isPresent()) {
             return OutputComparison.NEVER;
         }
@@ -179,6 +204,8 @@ final class CheckpointRelay {
         for (var nic : nics) {
             neededAt = Math.min(neededAt, nic.checkpointDueAt(schedule.maxWaitForSecondary()));
         }
+        neededSince =
+                neededAt <= loop.now() ? Math.min(neededSince, loop.now()) : OutputComparison.NEVER;
         long dueAt = schedule.nextCheckpointAt(neededAt);
         if (loop.now() < dueAt) {
             return dueAt;
@@ -199,6 +226,7 @@ final class CheckpointRelay {
         }
         phase = Phase.STOPPING_PRIMARY;
         primaryPausedAt = loop.now();
+        sentBytesAtPause = sentBytes;
         sendToPrimary(REPLY);
         return OutputComparison.NEVER;
     }
@@ -207,10 +235,15 @@ final class CheckpointRelay {
         primary.write(ByteBuffer.allocate(Integer.BYTES).putInt(0, code));
     }
 
+    /** Returns how long the current checkpoint has kept clients waiting. */
+    private long currentStall() {
+        return loop.now() - Math.min(startedAt, neededSince);
+    }
+
     /** Returns the status, and starts a new period for the longest checkpoint. */
     RelayStatus takeStatus() {
         boolean isInCheckpoint = phase != Phase.RUNNING && phase != Phase.SYNCING;
-        long longest = Math.max(longestNanos, isInCheckpoint ? loop.now() - startedAt : 0);
+        long longest = Math.max(longestNanos, isInCheckpoint ? currentStall() : 0);
         longestNanos = 0;
         return new RelayStatus(
                 checkpointCount,

@@ -12,11 +12,30 @@ final class CheckpointSchedule {
 
     private static final long MIN_WAIT_NANOS = 20_000_000;
 
+    private static final long MIN_PACED_RUN_NANOS = 5_000_000;
+
+    /** A reply may wait for two checkpoints, and should not wait longer than the interval. */
+    private static final int INTERVALS_PER_BACKLOG = 3;
+
+    private static final double LINK_RATE_GROWTH = 1.05;
+
+    /** Holds a typical checkpoint, so that it never prolongs the pause. */
+    private static final long MIN_BUFFER_BYTES = 4 << 20;
+
+    private static final long MAX_BUFFER_BYTES = 64 << 20;
+
     private final long firstInterval;
     private final long interval;
     private long periodicAt;
     private long earliestAt;
     private long lastDuration;
+    private long resumedAt;
+
+    /** In bytes per nanosecond. */
+    private double linkRate = Double.POSITIVE_INFINITY;
+
+    /** How long the guest may run before its next checkpoint would take too long to send. */
+    private long allowedRun = Long.MAX_VALUE / 4;
 
     CheckpointSchedule(Duration firstInterval, Duration interval) {
         this.firstInterval = firstInterval.toNanos();
@@ -24,17 +43,65 @@ final class CheckpointSchedule {
     }
 
     void onLockstepStarted(long now) {
+        resumedAt = now;
         periodicAt = now + firstInterval;
     }
 
+    /**
+     * Paces a guest that writes faster than the link carries. Otherwise each checkpoint would let
+     * it run longer, and make the next one larger still.
+     *
+     * @param backlog how long this checkpoint has waited for the link
+     */
+    void onStateSent(long pausedAt, long now, long bytes, long backlog) {
+        long duration = Math.max(1, now - pausedAt);
+        double rate = (double) bytes / duration;
+        // Without a backlog, the time was spent elsewhere, and shorter runs would not save it.
+        linkRate = backlog > duration / 4 ? rate : Math.max(rate, linkRate * LINK_RATE_GROWTH);
+        double fittingRun =
+                Math.max(1, pausedAt - resumedAt)
+                        * (targetBacklog() * linkRate / Math.max(1, bytes));
+        allowedRun =
+                Math.max(
+                        MIN_PACED_RUN_NANOS,
+                        (long) Math.min(fittingRun, 2.0 * Math.min(allowedRun, interval)));
+    }
+
+    /** Returns false if running while a checkpoint is sent would already be too long. */
+    boolean mayResumeEarly() {
+        return allowedRun >= targetBacklog();
+    }
+
+    /**
+     * Returns how much of a checkpoint may be unsent when the primary resumes. Whatever the guest
+     * writes until that is sent enlarges the next checkpoint.
+     */
+    long bufferBytes(long bytesSent, long elapsed) {
+        double fitting = (double) bytesSent * (targetBacklog() / 2.0) / Math.max(1, elapsed);
+        return Math.clamp((long) fitting, MIN_BUFFER_BYTES, MAX_BUFFER_BYTES);
+    }
+
+    private long targetBacklog() {
+        return interval / INTERVALS_PER_BACKLOG;
+    }
+
     /** Lets the primary run as long as it was paused, so that no traffic can starve its guest. */
-    void onPrimaryResumed(long pausedAt, long resumedAt) {
-        earliestAt = resumedAt + Math.min(resumedAt - pausedAt, MAX_RUN_NANOS);
+    void onPrimaryResumed(long pausedAt, long now) {
+        resumedAt = now;
+        earliestAt =
+                now
+                        + Math.min(
+                                Math.min(now - pausedAt, MAX_RUN_NANOS),
+                                isPaced() ? allowedRun : Long.MAX_VALUE);
+    }
+
+    private boolean isPaced() {
+        return allowedRun < interval;
     }
 
     void onCheckpointCompleted(long startedAt, long now) {
         lastDuration = now - startedAt;
-        periodicAt = startedAt + interval;
+        periodicAt = Math.min(startedAt + interval, resumedAt + allowedRun);
         earliestAt = Math.max(earliestAt, now + MIN_RUN_NANOS);
     }
 

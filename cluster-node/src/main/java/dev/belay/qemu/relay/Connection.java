@@ -1,7 +1,9 @@
 package dev.belay.qemu.relay;
 
 import java.io.IOException;
+import java.net.Inet6Address;
 import java.net.InetSocketAddress;
+import java.net.StandardProtocolFamily;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
@@ -24,6 +26,7 @@ final class Connection {
     private BooleanSupplier mayRead = () -> true;
     private @Nullable SelectionKey key;
     private boolean isClosed;
+    private boolean isBlocked;
 
     Connection(EventLoop loop, Consumer<String> onLost) {
         this.loop = loop;
@@ -46,9 +49,15 @@ final class Connection {
             return;
         }
         try {
-            var channel = SocketChannel.open();
+            var address = new InetSocketAddress(host, port);
+            // A confined process may not reach an IPv4 address through an IPv6 socket.
+            var channel =
+                    SocketChannel.open(
+                            address.getAddress() instanceof Inet6Address
+                                    ? StandardProtocolFamily.INET6
+                                    : StandardProtocolFamily.INET);
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-            channel.socket().connect(new InetSocketAddress(host, port), CONNECT_TIMEOUT_MILLIS);
+            channel.socket().connect(address, CONNECT_TIMEOUT_MILLIS);
             attach(channel);
         } catch (IOException e) {
             lose("cannot connect to " + host + ":" + port + ": " + e.getMessage());
@@ -110,6 +119,7 @@ final class Connection {
         try {
             if (key != null) {
                 output.writeTo((SocketChannel) key.channel());
+                isBlocked = output.size() > 0;
             }
         } catch (IOException e) {
             lose(String.valueOf(e.getMessage()));
@@ -122,6 +132,11 @@ final class Connection {
                     (mayRead.getAsBoolean() ? SelectionKey.OP_READ : 0)
                             | (output.size() > 0 ? SelectionKey.OP_WRITE : 0));
         }
+    }
+
+    /** Returns whether the socket took less than there was to send at the last {@link #flush}. */
+    boolean isBlocked() {
+        return isBlocked;
     }
 
     boolean isClosed() {

@@ -43,7 +43,9 @@ public final class Relay {
     }
 
     public static void main(String[] arguments) throws IOException {
-        SendQueue.warmUp();
+        // This takes as long as the rest of the start, and is not needed until the memory is
+        // copied.
+        Thread.ofPlatform().daemon().start(SendQueue::warmUp);
         try (var loop = new EventLoop()) {
             new Relay(loop, RelayOptions.parse(List.of(arguments))).run();
         }

@@ -28,8 +28,18 @@ public record RelayFiles(Path directory) {
         return directory.resolve("relay.log");
     }
 
+    public Path grants() {
+        return directory.resolve("relay.grants");
+    }
+
     public Path pidFile() {
         return directory.resolve("relay.pid");
+    }
+
+    public List<Path> allSockets(int nicCount) {
+        var sockets = new ArrayList<>(qemuSockets(nicCount));
+        sockets.add(controlSocket());
+        return sockets;
     }
 
     /** Returns the sockets to which QEMU connects. */

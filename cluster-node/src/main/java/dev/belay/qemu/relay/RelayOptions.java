@@ -36,6 +36,8 @@ public record RelayOptions(
                     "-XX:+UseSerialGC",
                     "-XX:TieredStopAtLevel=1",
                     "-XX:-UsePerfData",
+                    "-XX:-UseContainerSupport",
+                    "-XX:+DisableAttachMechanism",
                     "--enable-native-access=ALL-UNNAMED",
                     SendQueue.JVM_OPTION);
 

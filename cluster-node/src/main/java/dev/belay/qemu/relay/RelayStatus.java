@@ -10,7 +10,8 @@ import java.util.Optional;
  *
  * @param checkpoints how many checkpoints the secondary has loaded
  * @param onDemandCheckpoints how many of them started early because output was waiting
- * @param longestCheckpoint since the previous reply, including one in progress
+ * @param longestCheckpoint the longest that one has kept clients waiting since the previous reply,
+ *     including one in progress
  * @param failure why lockstep has ended
  */
 public record RelayStatus(

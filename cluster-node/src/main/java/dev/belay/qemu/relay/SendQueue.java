@@ -1,6 +1,7 @@
 package dev.belay.qemu.relay;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
@@ -42,9 +43,11 @@ final class SendQueue {
     }
 
     /** Links the native call, which would otherwise prolong the first checkpoint. */
-    static void warmUp() throws IOException {
+    static void warmUp() {
         try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             boolean _ = isEmpty(channel);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 

@@ -333,11 +333,17 @@ public final class Replica {
     }
 
     /**
-     * Sets whether QEMU is waiting for an incoming live migration. Until the guest arrives, the
-     * replica counts as a mirror.
+     * Sets whether QEMU is waiting for its guest, or has given it up. The replica then counts as a
+     * mirror, which outlives that QEMU.
      */
     public void setAwaitingMigration(boolean awaiting) {
         awaitingMigration = awaiting;
+        if (awaiting) {
+            tpmSaver.onGuestLeft();
+        }
+        if (isRunning()) {
+            exitMonitor.watch();
+        }
     }
 
     /** Returns the process whose exit terminates the replica. */

@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.os.Await;
+import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.replica.HypervisorException;
@@ -9,8 +10,10 @@ import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -32,7 +35,7 @@ final class ReplicaExitMonitor {
     private final ReplicaCleaner cleaner;
     private final GuestEventHandler guestEvents;
     private final Consumer<ReplicaEvent> listener;
-    private final AtomicBoolean watching = new AtomicBoolean();
+    private final Set<ProcessId> watchedProcesses = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean exitDetected = new AtomicBoolean();
     private final CompletableFuture<Void> exitHandled = new CompletableFuture<>();
 
@@ -90,12 +93,14 @@ final class ReplicaExitMonitor {
         }
     }
 
-    /** Starts monitoring. Repeated calls have no effect. */
+    /** Starts monitoring. Repeated calls have no effect, unless the main process has changed. */
     void watch() {
-        if (!watching.compareAndSet(false, true)) {
+        var process = replica.mainProcess().orElseThrow().program();
+        watchedProcesses.removeIf(watched -> !watched.equals(process) && !watched.isAlive());
+        if (!watchedProcesses.add(process)) {
             return;
         }
-        ProcessHandle.of(replica.mainProcess().orElseThrow().program().pid())
+        ProcessHandle.of(process.pid())
                 .ifPresentOrElse(
                         handle -> handle.onExit().thenRun(this::checkExitAsync),
                         this::checkExitAsync);

@@ -252,6 +252,14 @@ public final class StorageDaemon {
         }
     }
 
+    public void closeDisks(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {
+        for (var diskIndex : diskIndexes) {
+            removeExport(
+                    QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
+                    DiskNodes.nodeNames(diskIndex));
+        }
+    }
+
     /** Removes an export and then the given block nodes, skipping any that do not exist. */
     public void removeExport(String export, List<String> blockNodes) {
         if (queryNames("query-block-exports", "id").contains(export)) {

@@ -76,6 +76,10 @@ public final class TpmSaver {
         hasTakenOver = true;
     }
 
+    void onGuestLeft() {
+        hasTakenOver = false;
+    }
+
     /** A secondary or a migration target must not save, because its TPM may be blank. */
     boolean isSavingAllowed() {
         return replica.hasConfirmedActiveGuest() || (hasTakenOver && replica.isRunning());

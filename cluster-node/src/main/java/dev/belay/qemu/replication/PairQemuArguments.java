@@ -35,6 +35,9 @@ import java.util.Map;
  *  secondary  vd0 (raw) → colo0 (quorum) → childs0 (replication) → active0 → hidden0 → parent0 (nbd) → storage daemon
  * </pre>
  *
+ * <p>Once a mirror has become a secondary, the quorum's second child is {@code via0.eS} (raw),
+ * which leads to either {@code repn0.eS}, or {@code rep0.eS} and {@code sec0.eS}.
+ *
  * <p>The primary's writes reach the secondary's disk copy through the secondary's QEMU, which keeps
  * the old data in {@code hidden} until the next checkpoint. The secondary's own writes go to {@code
  * active}. Both disk copies therefore contain only the primary's writes. Each QEMU also has a
@@ -56,6 +59,16 @@ public final class PairQemuArguments {
     /** Identifies the primary's connection to the peer's disk. */
     public static String remoteNodeName(int diskIndex, Epoch epoch) {
         return "repn" + diskIndex + "." + epoch;
+    }
+
+    /** Identifies the connection to a secondary that began as a mirror. */
+    public static String secondaryNodeName(int diskIndex, Epoch epoch) {
+        return "sec" + diskIndex + "." + epoch;
+    }
+
+    /** Identifies the node that switches between a mirror and the secondary that it became. */
+    public static String switchNodeName(int diskIndex, Epoch epoch) {
+        return "via" + diskIndex + "." + epoch;
     }
 
     /** Identifies the connection that carries the initial sync to the peer's disk. */
@@ -122,7 +135,7 @@ public final class PairQemuArguments {
 
     /** Returns whether the node connects a primary to the peer's disks. */
     public static boolean isPeerDiskNode(String nodeName, Epoch epoch) {
-        return nodeName.matches("(repn|fill|chg|lent)\\d+\\." + epoch);
+        return nodeName.matches("(repn|sec|fill|chg|lent)\\d+\\." + epoch);
     }
 
     /**
@@ -162,7 +175,9 @@ public final class PairQemuArguments {
     public static List<String> primaryNodeNames(int diskIndex, Epoch epoch) {
         return List.of(
                 quorumNodeName(diskIndex, epoch),
+                switchNodeName(diskIndex, epoch),
                 replicationNodeName(diskIndex, epoch),
+                secondaryNodeName(diskIndex, epoch),
                 remoteNodeName(diskIndex, epoch),
                 initialSyncNodeName(diskIndex, epoch),
                 resyncNodeName(diskIndex, epoch),
@@ -435,12 +450,20 @@ public final class PairQemuArguments {
                 primary.nbdPort());
     }
 
-    public static ObjectNode replicationNode(int diskIndex, Epoch epoch) {
+    public static ObjectNode replicationNode(int diskIndex, Epoch epoch, String peerNode) {
         return QmpClient.arguments()
                 .put("driver", "replication")
                 .put("node-name", replicationNodeName(diskIndex, epoch))
                 .put("mode", "primary")
-                .put("file", remoteNodeName(diskIndex, epoch));
+                .put("file", peerNode);
+    }
+
+    public static ObjectNode switchNode(int diskIndex, Epoch epoch, String child) {
+        return QmpClient.arguments()
+                .put("driver", "raw")
+                .put("node-name", switchNodeName(diskIndex, epoch))
+                .put("discard", "unmap")
+                .put("file", child);
     }
 
     /**

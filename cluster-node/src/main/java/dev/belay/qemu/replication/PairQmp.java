@@ -242,6 +242,9 @@ public final class PairQmp {
 
     /** Exports a small local file over NBD, so that the primary can read and write it. */
     public void exportFile(String name, Path file) {
+        if (blockNodes().containsKey(name)) {
+            return;
+        }
         run(
                 "blockdev-add",
                 QmpClient.arguments()
@@ -294,6 +297,15 @@ public final class PairQmp {
         run("block-dirty-bitmap-merge", arguments);
     }
 
+    /** Adds those of the nodes that do not exist yet, in order. */
+    public void addMissingBlockNodes(List<ObjectNode> nodes) {
+        var existingNodes = blockNodes();
+        runAll(
+                nodes.stream()
+                        .filter(node -> !existingNodes.containsKey(node.path("node-name").asText()))
+                        .map(node -> new Command("blockdev-add", node)));
+    }
+
     public void deleteBlockNodes(List<String> names) {
         var existingNodes = blockNodes();
         runForEach("blockdev-del", "node-name", names.stream().filter(existingNodes::containsKey));
@@ -305,14 +317,17 @@ public final class PairQmp {
 
     /** Returns the command that switches the guest's disk to the given child node. */
     public static Command reopenCommand(int diskIndex, String childNode) {
+        return reopenCommand(
+                QmpClient.arguments()
+                        .put("driver", "raw")
+                        .put("node-name", QemuCommand.topNodeName(diskIndex))
+                        .put("discard", "unmap")
+                        .put("file", childNode));
+    }
+
+    public static Command reopenCommand(ObjectNode node) {
         var arguments = QmpClient.arguments();
-        arguments
-                .putArray("options")
-                .addObject()
-                .put("driver", "raw")
-                .put("node-name", QemuCommand.topNodeName(diskIndex))
-                .put("discard", "unmap")
-                .put("file", childNode);
+        arguments.putArray("options").add(node);
         return new Command("blockdev-reopen", arguments);
     }
 

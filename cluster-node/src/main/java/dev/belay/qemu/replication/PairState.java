@@ -2,6 +2,7 @@ package dev.belay.qemu.replication;
 
 import dev.belay.model.PairAddress;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.Since;
 import dev.belay.model.WireName;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.StoredJson;
@@ -20,16 +21,44 @@ import java.util.Optional;
  *     rule 14)
  * @param keepAliveDeadline the end of the grace period that lets this replica keep running during a
  *     node restart, in CLOCK_BOOTTIME nanoseconds. The peer may have a grace period too.
+ * @param conversion on a primary, the conversion that it has begun and neither undone nor
+ *     committed. On a secondary, the one that gave it its role.
  */
 public record PairState(
         Stage stage,
         @WireName("partner") ReplicaId peer,
         @WireName("at") PairAddress secondaryAddress,
         @WireName("stored") boolean lockstepCommitted,
-        @WireName("keptUntil") long keepAliveDeadline) {
+        @WireName("keptUntil") long keepAliveDeadline,
+        @Since(5) Optional<Conversion> conversion) {
+
+    /** The peer differs from the pair's while a mirror is being replaced. */
+    public record Conversion(ReplicaId peer, PairAddress address) {}
 
     public PairState(Stage stage, ReplicaId peer, PairAddress address) {
-        this(stage, peer, address, false, 0);
+        this(stage, peer, address, false, 0, Optional.empty());
+    }
+
+    /** Returns the state in which a conversion leaves a replica. */
+    public static PairState converted(Stage stage, ReplicaId peer, PairAddress address) {
+        return new PairState(stage, peer, address)
+                .withConversion(Optional.of(new Conversion(peer, address)));
+    }
+
+    public PairState withConversion(Optional<Conversion> newConversion) {
+        return new PairState(
+                stage, peer, secondaryAddress, lockstepCommitted, keepAliveDeadline, newConversion);
+    }
+
+    /** Returns whether a mirrored guest may be paused for a conversion, or may have left. */
+    public boolean isConverting() {
+        return stage == Stage.MIRRORED && conversion.isPresent();
+    }
+
+    /** Returns whether the peer, current or future, is the given replica. */
+    public boolean involves(ReplicaId replica) {
+        return peer.equals(replica)
+                || conversion.filter(current -> current.peer().equals(replica)).isPresent();
     }
 
     /**
@@ -64,7 +93,8 @@ public record PairState(
         @WireName("MOVED")
         MIGRATED(false),
         /**
-         * The replica is a mirror, either syncing or complete. It holds disks but runs no guest.
+         * The replica is a mirror, either syncing or complete. It holds disks, and may have a QEMU
+         * that waits for the guest.
          */
         MIRRORING(true);
 
@@ -96,15 +126,16 @@ public record PairState(
 
     public PairState withStage(Stage newStage) {
         return new PairState(
-                newStage, peer, secondaryAddress, lockstepCommitted, keepAliveDeadline);
+                newStage, peer, secondaryAddress, lockstepCommitted, keepAliveDeadline, conversion);
     }
 
     public PairState withLockstepCommitted() {
-        return new PairState(stage, peer, secondaryAddress, true, keepAliveDeadline);
+        return new PairState(stage, peer, secondaryAddress, true, keepAliveDeadline, conversion);
     }
 
     public PairState withKeepAliveDeadline(long deadline) {
-        return new PairState(stage, peer, secondaryAddress, lockstepCommitted, deadline);
+        return new PairState(
+                stage, peer, secondaryAddress, lockstepCommitted, deadline, conversion);
     }
 
     /** Writes the state durably. */

@@ -74,6 +74,7 @@ class RelayTest {
                         port,
                         port,
                         List.of(nic)),
+                List.of(),
                 () -> {});
         secondaryInput = track(server.accept());
         secondaryOutput = track(server.accept());

@@ -81,6 +81,7 @@ public final class DecisionTypes implements KryoTypes {
         ClusterFeatureTypes.register(registry);
         ReleasedTextTypes.register(registry);
         CopyHealthTypes.register(registry);
+        ConversionTypes.register(registry);
         CheckpointTypes.register(registry);
     }
 

@@ -14,6 +14,7 @@ import dev.belay.decision.DiskRange;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.RefusalReason;
@@ -319,6 +320,7 @@ class StoredTypesTest {
         samples.putAll(vmEventSamples());
         samples.putAll(replicationEventSamples());
         samples.putAll(copyHealthSamples());
+        samples.putAll(conversionSamples());
         samples.putAll(vmStateSamples());
         samples.putAll(CheckpointSamples.of(FULLY_POPULATED_VM));
         return samples;
@@ -1121,5 +1123,20 @@ class StoredTypesTest {
                         TIMESTAMP,
                         new BackupJobs.JobAttempt(
                                 "all", 2, new VmName("web"), true, attempt, false)));
+    }
+
+    private static Map<String, Object> conversionSamples() {
+        return Map.of(
+                "vm.ConversionBegan/1",
+                new VmEvent.ConversionBegan(
+                        TIMESTAMP,
+                        PRIMARY_REPLICA_ID,
+                        SECONDARY_REPLICA_ID,
+                        new Epoch(12),
+                        SyncStage.MEMORY,
+                        MirrorStep.CONVERT),
+                "vm.ConversionEnded/1",
+                new VmEvent.ConversionEnded(
+                        TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, true));
     }
 }

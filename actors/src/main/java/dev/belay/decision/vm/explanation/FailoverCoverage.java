@@ -140,6 +140,14 @@ final class FailoverCoverage {
     }
 
     static String describeMissingSecondServer(Vm vm, ClusterView view) {
+        var declined = vm.pairingAttempts().declinedCopy();
+        if (declined.isPresent() && vm.needsLockstep()) {
+            return "Lockstep was declined, because %s. Belay tries again every %d minutes, or now with: belay vm protect %s --level system."
+                    .formatted(
+                            declined.get().explanation(),
+                            PairEligibility.DELAY_AFTER_DECLINED_COPY.toMinutes(),
+                            vm.spec().name());
+        }
         var refusals = vm.pairingAttempts().refusals();
         boolean wasSyncAttempted =
                 refusals.isEmpty()
@@ -158,7 +166,7 @@ final class FailoverCoverage {
         return vm.needsMirror()
                 ? "No other server can mirror the disks (%s). Replication starts as soon as a server is available."
                         .formatted(joinRefusals(refusals))
-                : "No other server can host the secondary (%s). Syncing starts once a server is available with %d MiB free, twice the VM's memory."
+                : "No other server can host the secondary (%s). Syncing starts once a server is available with %d MiB free, a little more than twice the VM's memory."
                         .formatted(
                                 joinRefusals(refusals),
                                 PairEligibility.secondServerMemoryMiB(

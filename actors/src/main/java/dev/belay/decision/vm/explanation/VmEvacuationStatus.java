@@ -132,6 +132,12 @@ public record VmEvacuationStatus(
                                     vmName,
                                     "live-migrating to server %s"
                                             .formatted(s.secondary().server())));
+            case Syncing s
+                    when s.outgoingMirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
+                    Optional.of(
+                            inProgress(
+                                    vmName,
+                                    "moving its mirror to server " + s.secondary().server()));
             case Syncing s when isOn(s.secondary(), server) ->
                     Optional.of(inProgress(vmName, "stopping its secondary on this server"));
             case Lockstep s when isOn(s.primary(), server) ->

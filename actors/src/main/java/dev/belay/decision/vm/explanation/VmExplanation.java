@@ -2,7 +2,6 @@ package dev.belay.decision.vm.explanation;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.lifecycle.VmLevels;
@@ -149,6 +148,7 @@ public final class VmExplanation {
         var text =
                 describeProblem(state)
                         + describeState(state, view)
+                        + SyncExplanation.describeDeclinedMigration(state)
                         + describeStorageHazard(state)
                         + CopyExplanation.lostCopyInUse(state)
                                 .map(copy -> " " + CopyExplanation.describe(copy))
@@ -267,29 +267,8 @@ public final class VmExplanation {
             case Pairing s ->
                     pairingMessageFormat(s.purpose())
                             .formatted(s.replicaId().server(), s.candidate());
-            case Syncing s when s.vm().diskLender().isPresent() ->
-                    "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %d%%.%s"
-                            .formatted(
-                                    s.primary().server(),
-                                    s.secondary().server(),
-                                    s.percent(),
-                                    describeRemainingTime(s, view));
-            case Syncing s when s.purpose() == PairPurpose.MIGRATION ->
-                    "Running on server %s%s. Live-migrating to server %s: %d%%.%s"
-                            .formatted(
-                                    s.primary().server(),
-                                    migrationReasonSuffix(s, s.primary(), view),
-                                    s.secondary().server(),
-                                    s.percent(),
-                                    describeRemainingTime(s, view));
             case Syncing s ->
-                    "Running on server %s. Server %s is %s: %d%%.%s"
-                            .formatted(
-                                    s.primary().server(),
-                                    s.secondary().server(),
-                                    describeSyncStage(s.stage()),
-                                    s.percent(),
-                                    describeRemainingTime(s, view));
+                    SyncExplanation.describe(s, migrationReasonSuffix(s, s.primary(), view), view);
             case Lockstep s when UnreachablePairs.isUnreachable(s, view) ->
                     "Last seen running in lockstep on servers %s and %s, but neither is responding. %s"
                             .formatted(
@@ -371,15 +350,6 @@ public final class VmExplanation {
                                                             + "."),
                                     s.delay().toSeconds());
         };
-    }
-
-    private static String describeRemainingTime(Syncing state, ClusterView view) {
-        return view.estimates()
-                .describeRemainingTime(
-                        state.name(),
-                        state.purpose() == PairPurpose.MIGRATION
-                                ? "the migration completes"
-                                : "the VM is protected");
     }
 
     private static String describeStarting(Starting state, ClusterView view) {
@@ -495,15 +465,6 @@ public final class VmExplanation {
             case LOCKSTEP ->
                     "Running on server %s without a secondary. Reserving memory for one on server %s.";
             case MIGRATION -> "Running on server %s. Reserving memory on server %s.";
-        };
-    }
-
-    private static String describeSyncStage(SyncStage stage) {
-        return switch (stage) {
-            case DISKS, MIRROR -> "syncing disks";
-            case MEMORY -> "syncing memory";
-            case LOCKSTEP -> "entering lockstep";
-            case MIGRATION -> "receiving the VM";
         };
     }
 

@@ -55,7 +55,9 @@ final class BorrowedDisks {
         boolean canLeave =
                 PairEligibility.areAllDisksMirrored(state.vm())
                         && usesUnhealthyComponent(state.vm(), state.replicaId(), builder.context())
-                        && (isRetry || priorRefusals.isEmpty())
+                        && (isRetry
+                                || priorRefusals.isEmpty()
+                                || state.vm().pairingAttempts().declinedCopy().isPresent())
                         && !isDamaged(state.vm(), mirror)
                         && migrationRefusal(state, mirror, builder.context()).isEmpty();
         return canLeave
@@ -328,9 +330,9 @@ final class BorrowedDisks {
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when primary.equals(state.primary()) && secondary.equals(diskLender) ->
                     VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, diskLender));
-            case VmInput.SyncFailed(var primary, var secondary, var reason)
+            case VmInput.SyncFailed(var primary, var secondary, var reason, var kind)
                     when primary.equals(state.primary()) && secondary.equals(diskLender) ->
-                    abortMigration(builder, state, RefusalReason.other(reason)).build();
+                    abortMigration(builder, state, new RefusalReason(reason, kind)).build();
             case VmInput.ReservationRefused refusal
                     when refusal.server().equals(diskLender.server())
                             && refusal.epoch().equals(diskLender.epoch()) ->

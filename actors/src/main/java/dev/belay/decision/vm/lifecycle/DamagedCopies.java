@@ -85,9 +85,11 @@ final class DamagedCopies {
         if (verdictOf(vm, state.primary()) == CopyVerdict.DAMAGED) {
             return VmPairing.abortSync(builder, state, reason(vm, state.primary()), false);
         }
-        return verdictOf(vm, state.secondary()).isLost()
-                ? VmPairing.abortSync(builder, state, reason(vm, state.secondary()), false)
-                : builder;
+        return Stream.concat(Stream.of(state.secondary()), state.outgoingMirror().stream())
+                .filter(peer -> verdictOf(vm, peer).isLost())
+                .findFirst()
+                .map(peer -> VmPairing.abortSync(builder, state, reason(vm, peer), false))
+                .orElse(builder);
     }
 
     private static VmDecisionBuilder split(

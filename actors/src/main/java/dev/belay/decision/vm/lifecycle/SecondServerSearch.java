@@ -146,7 +146,16 @@ final class SecondServerSearch {
 
     /** The first delays are short, because the VM is unprotected while it has no second copy. */
     private static Duration retryDelay(Vm vm) {
-        return Duration.ofSeconds(1L << Math.clamp(vm.pairingAttempts().failures() - 2, 0, 4));
+        if (vm.pairingAttempts().declinedCopy().isPresent()) {
+            // A VM on borrowed disks has no mirror until it has migrated.
+            return vm.diskLender().isPresent()
+                    ? Duration.ofMinutes(1)
+                    : PairEligibility.DELAY_AFTER_DECLINED_COPY;
+        }
+        int failures = vm.pairingAttempts().failures();
+        return failures == 1 || failures == 2
+                ? Duration.ofMillis(250L * failures)
+                : Duration.ofSeconds(1L << Math.clamp(failures - 2, 0, 4));
     }
 
     static List<VmAction> pendingActions(Vm vm) {

@@ -1,7 +1,9 @@
 package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.VmAction;
+import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
 
@@ -31,5 +33,11 @@ final class VmActions {
 
     static VmAction reserve(ReplicaId replicaId, int memoryMiB) {
         return new VmAction.Reserve(replicaId.server(), replicaId.epoch(), memoryMiB);
+    }
+
+    static VmAction reserveForSecondary(VmState.Syncing state) {
+        return reserve(
+                state.secondary(),
+                PairEligibility.secondServerMemoryMiB(state.spec(), state.purpose()));
     }
 }

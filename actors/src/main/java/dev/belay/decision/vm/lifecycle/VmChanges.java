@@ -26,7 +26,6 @@ import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * Handles a request to change an existing VM's spec. Settings that are visible to the guest cannot
@@ -141,9 +140,7 @@ final class VmChanges {
             return conflict(isoRejection.get().formatted(requested.name()));
         }
         var misplacedReplica =
-                Stream.concat(
-                                ReplicaIds.current(state).stream(),
-                                ReplicaIds.secondary(state).stream())
+                ReplicaIds.all(state).stream()
                         .filter(replicaId -> !requested.placement().allows(replicaId.server()))
                         .findFirst();
         if (misplacedReplica.isPresent()) {

@@ -11,14 +11,19 @@ import java.util.List;
  * @param at the wall-clock time, which is stored for display and never affects a decision
  * @param node the name of the deciding node
  * @param timedSteps how long the VM's actor took for its own steps; included in the failover report
+ * @param convertsMirrors whether all nodes understand a {@link MirrorConversion}
  */
 public record VmDecisionContext(
-        Instant at, String node, ClusterView view, List<Failover.Step> timedSteps) {
+        Instant at,
+        String node,
+        ClusterView view,
+        List<Failover.Step> timedSteps,
+        boolean convertsMirrors) {
     public VmDecisionContext {
         timedSteps = List.copyOf(timedSteps);
     }
 
     public VmDecisionContext(Instant at, String node, ClusterView view) {
-        this(at, node, view, List.of());
+        this(at, node, view, List.of(), false);
     }
 }

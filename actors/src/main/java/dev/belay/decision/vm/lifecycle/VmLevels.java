@@ -23,7 +23,9 @@ import java.util.Optional;
 
 /** Checks the requirements of each {@link ProtectionLevel}, and handles level changes. */
 public final class VmLevels {
-    /** The highest number of CPUs, disks or NICs that lockstep has been tested with. */
+    private static final int MAX_TESTED_CPUS = 4;
+
+    /** The highest number of disks or NICs that lockstep has been tested with. */
     private static final int MAX_TESTED_DEVICES = 2;
 
     private VmLevels() {}
@@ -121,19 +123,23 @@ public final class VmLevels {
             return Optional.empty();
         }
         var untestedCounts = new ArrayList<String>();
-        addIfUntested(spec.cpus(), "CPUs", untestedCounts);
-        addIfUntested(spec.checkpointedDiskIndexes().size(), "disks", untestedCounts);
-        addIfUntested(spec.nics().size(), "NICs", untestedCounts);
+        addIfUntested(spec.cpus(), MAX_TESTED_CPUS, "CPUs", untestedCounts);
+        addIfUntested(
+                spec.checkpointedDiskIndexes().size(), MAX_TESTED_DEVICES, "disks", untestedCounts);
+        addIfUntested(spec.nics().size(), MAX_TESTED_DEVICES, "NICs", untestedCounts);
         return untestedCounts.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        "Lockstep has been tested with up to %d each of CPUs, disks and NICs, but this VM has %s. Test failover before relying on it."
+                        "Lockstep has been tested with up to %d CPUs and %d each of disks and NICs, but this VM has %s. Test failover before relying on it."
                                 .formatted(
-                                        MAX_TESTED_DEVICES, String.join(" and ", untestedCounts)));
+                                        MAX_TESTED_CPUS,
+                                        MAX_TESTED_DEVICES,
+                                        String.join(" and ", untestedCounts)));
     }
 
-    private static void addIfUntested(int count, String deviceType, List<String> untestedCounts) {
-        if (count > MAX_TESTED_DEVICES) {
+    private static void addIfUntested(
+            int count, int maxTested, String deviceType, List<String> untestedCounts) {
+        if (count > maxTested) {
             untestedCounts.add(count + " " + deviceType);
         }
     }
@@ -145,7 +151,11 @@ public final class VmLevels {
     static Decision<VmEvent, VmAction> changeLevel(
             Present state, VmDecisionBuilder builder, ProtectionLevel level) {
         var spec = state.spec();
-        if (spec.level() == level) {
+        boolean retriesDeclinedCopy =
+                state instanceof VmState.Running
+                        && state.vm().needsLockstep()
+                        && state.vm().pairingAttempts().declinedCopy().isPresent();
+        if (spec.level() == level && !retriesDeclinedCopy) {
             return VmDecisionBuilder.ignored("level is already %s".formatted(level));
         }
         var rejection =
@@ -174,7 +184,7 @@ public final class VmLevels {
                     VmSolo.leaveLockstep(builder, s).build();
             case GoingSolo _ -> builder.build();
             case VmState.Running s when s.vm().needsLockstep() && s.vm().mirror().isPresent() ->
-                    VmMirror.replaceWithLockstep(builder, s).build();
+                    VmMirror.beginLockstep(builder, s).build();
             default -> SecondServerSearch.searchIfNeeded(builder).build();
         };
     }

@@ -165,10 +165,19 @@ public final class VmMigration {
                                 || (state.vm().terminatingReplicas().stream()
                                                 .noneMatch(
                                                         replica -> replica.server().equals(target))
+                                        && !isAwaitingRetry(state.vm(), context)
                                         && migrationObstacle(
                                                         state, state.replicaId(), context, target)
                                                 .isPresent()))
                 .isPresent();
+    }
+
+    /** The view may still show the memory that the failed conversion had reserved. */
+    private static boolean isAwaitingRetry(Vm vm, VmDecisionContext context) {
+        return context.convertsMirrors()
+                && vm.mirror().isPresent()
+                && !ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals())
+                        .isEmpty();
     }
 
     static VmDecisionBuilder cancel(VmDecisionBuilder builder) {

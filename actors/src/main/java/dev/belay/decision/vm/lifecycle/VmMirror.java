@@ -128,7 +128,10 @@ final class VmMirror {
                     // while the VM still has to leave its server.
                     Optional.of(
                             EvacuationPolicy.shouldLeaveServer(
-                                            state.vm(), state.replicaId().server(), context.view())
+                                                    state.vm(),
+                                                    state.replicaId().server(),
+                                                    context.view())
+                                            || ConversionPlanner.isDelayed(context, state.vm())
                                     ? VmDecisionBuilder.actionOnly(
                                             scheduleFailureCountReset(mirror))
                                     : builder.addEvent(
@@ -148,15 +151,12 @@ final class VmMirror {
             case VmInput.Tick _
                     when EvacuationPolicy.isReadyToMigrate(
                             state.vm(), state.replicaId(), context.view()) ->
-                    Optional.of(
-                            dropMirrorIfSafe(
-                                            builder,
-                                            state,
-                                            EvacuationPolicy.departureReason(
-                                                    state.vm(), state.replicaId(), context.view()))
-                                    .build());
+                    Optional.of(beginMigration(builder, state).build());
             case VmInput.Tick _ when state.vm().needsLockstep() ->
-                    Optional.of(replaceWithLockstep(builder, state).build());
+                    Optional.of(beginLockstep(builder, state).build());
+            case VmInput.BackOffElapsed(var epoch)
+                    when epoch.equals(state.vm().epoch()) && context.convertsMirrors() ->
+                    Optional.of(ConversionPlanner.retry(builder, state).build());
             default ->
                     VmSolo.failureReason(input, mirror)
                             .map(reason -> dropMirrorIfSafe(builder, state, reason).build());
@@ -180,11 +180,24 @@ final class VmMirror {
                 : builder;
     }
 
+    private static VmDecisionBuilder beginMigration(VmDecisionBuilder builder, Running state) {
+        return builder.context().convertsMirrors()
+                ? ConversionPlanner.beginUnlessDelayed(builder, state, PairPurpose.MIGRATION)
+                : dropMirrorIfSafe(
+                        builder,
+                        state,
+                        EvacuationPolicy.departureReason(
+                                state.vm(), state.replicaId(), builder.view()));
+    }
+
     /**
-     * Drops the mirror so that the VM can enter lockstep. The mirror is kept until a server is
-     * eligible to run the VM's secondary.
+     * Lets the VM enter lockstep once a server is eligible to run its secondary. While a node
+     * cannot convert mirrors, the mirror is dropped for that.
      */
-    static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
+    static VmDecisionBuilder beginLockstep(VmDecisionBuilder builder, Running state) {
+        if (builder.context().convertsMirrors()) {
+            return ConversionPlanner.beginUnlessDelayed(builder, state, PairPurpose.LOCKSTEP);
+        }
         if (PairEligibility.hasCandidate(
                 builder.vm(), PairPurpose.LOCKSTEP, state.replicaId(), builder.view())) {
             return dropMirrorIfSafe(
@@ -199,7 +212,7 @@ final class VmMirror {
     }
 
     /** Marks the mirror as outdated and lets the guest continue without it. */
-    private static VmDecisionBuilder dropMirror(
+    static VmDecisionBuilder dropMirror(
             VmDecisionBuilder builder, ReplicaId primary, String reason) {
         return builder.vm()
                 .mirror()

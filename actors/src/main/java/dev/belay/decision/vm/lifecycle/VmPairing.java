@@ -2,6 +2,7 @@ package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.MirrorStep;
 import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
@@ -18,8 +19,10 @@ import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Pairs a running VM (the primary) with a second server. The replica on that server is called the
@@ -51,6 +54,9 @@ final class VmPairing {
      */
     private static final Duration CONFIRMATION_TIMEOUT = Duration.ofSeconds(10);
 
+    /** A secondary cannot answer while it loads a checkpoint, which may hold all of the memory. */
+    private static final int CHECKPOINT_MIB_PER_SECOND = 100;
+
     private VmPairing() {}
 
     // --- Reserving memory on a second server ---
@@ -79,7 +85,11 @@ final class VmPairing {
                         new VmDecisionBuilder(context, state)
                                 .addEvent(
                                         new VmEvent.PairGranted(
-                                                context.at(), state.replicaId(), secondary));
+                                                context.at(),
+                                                state.replicaId(),
+                                                secondary,
+                                                ConversionPlanner.startsAsMirror(
+                                                        context, state.vm(), state.purpose())));
                 RivalCopies.keep(builder, state.replicaId().server(), server);
                 yield builder.addAction(prepareSecondaryAction((Syncing) builder.state())).build();
             }
@@ -107,18 +117,35 @@ final class VmPairing {
     }
 
     static VmAction prepareSecondaryAction(Syncing state) {
-        // Mirrors and migration targets use level RESTART. At level SYSTEM, the packet filter would
-        // drop the kinds of traffic that lockstep cannot compare (safety rule 23).
-        var level =
-                state.purpose() == PairPurpose.LOCKSTEP
-                        ? ProtectionLevel.SYSTEM
-                        : ProtectionLevel.RESTART;
         return new VmAction.PrepareSecondary(
                 state.secondary(),
                 state.primary(),
-                state.purpose(),
-                state.spec().withLevel(level),
+                state.stepPurpose(),
+                specForSecondary(state),
                 state.vm().diskHistoryFor(state.secondary().server()));
+    }
+
+    static Duration confirmationTimeout(Syncing state) {
+        return state.stepPurpose() == PairPurpose.LOCKSTEP
+                ? timeoutForCheckpoint(state.spec())
+                : CONFIRMATION_TIMEOUT;
+    }
+
+    static Duration timeoutForCheckpoint(VmSpec spec) {
+        return Duration.ofSeconds(
+                Math.max(
+                        CONFIRMATION_TIMEOUT.toSeconds(),
+                        spec.memoryMiB() / CHECKPOINT_MIB_PER_SECOND));
+    }
+
+    static VmSpec specForSecondary(Syncing state) {
+        // Mirrors and migration targets use level RESTART. At level SYSTEM, the packet filter would
+        // drop the kinds of traffic that lockstep cannot compare (safety rule 23).
+        return state.spec()
+                .withLevel(
+                        state.stepPurpose() == PairPurpose.LOCKSTEP
+                                ? ProtectionLevel.SYSTEM
+                                : ProtectionLevel.RESTART);
     }
 
     private static Decision<VmEvent, VmAction> tryAnotherServer(
@@ -162,6 +189,9 @@ final class VmPairing {
      */
     static Decision<VmEvent, VmAction> whenSyncing(
             Syncing state, VmDecisionContext context, VmInput input) {
+        if (state.keepsMirror()) {
+            return MirrorConversion.whenConverting(state, context, input);
+        }
         return state.vm()
                 .diskLender()
                 .map(diskLender -> BorrowedDisks.whenSyncing(state, diskLender, context, input))
@@ -175,21 +205,15 @@ final class VmPairing {
                     when secondary.equals(state.secondary()) ->
                     VmDecisionBuilder.actionOnly(
                             new VmAction.StartSync(state.primary(), secondary, address));
-            case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
-                    when isCurrentPair(state, primary, secondary)
-                            && shouldRecordProgress(state, stage, percent) ->
-                    new VmDecisionBuilder(context, state)
-                            .addEvent(
-                                    new VmEvent.SyncProgressed(
-                                            context.at(), secondary, stage, percent))
-                            .build();
+            case VmInput.SyncAdvanced progress ->
+                    recordProgress(new VmDecisionBuilder(context, state), state, progress).build();
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when isCurrentPair(state, primary, secondary) ->
                     new VmDecisionBuilder(context, state)
                             .addAction(new VmAction.AwaitSync(secondary, primary))
                             .addAction(
                                     new VmAction.ScheduleSyncTimeout(
-                                            CONFIRMATION_TIMEOUT, secondary.epoch()))
+                                            confirmationTimeout(state), secondary.epoch()))
                             .build();
             // Ignore the confirmation unless both servers are eligible to run VMs, because the
             // journal would refuse to record the completed sync. A lost server is handled later,
@@ -208,7 +232,7 @@ final class VmPairing {
                                     new VmDecisionBuilder(context, state),
                                     state,
                                     "the second server did not confirm within %d s that it is in sync and connected to the primary"
-                                            .formatted(CONFIRMATION_TIMEOUT.toSeconds()),
+                                            .formatted(confirmationTimeout(state).toSeconds()),
                                     false)
                             .build();
             // A refusal can arrive even during the sync. A server that accepted a mirror, which
@@ -222,13 +246,13 @@ final class VmPairing {
                                     refusal.refusalReason(),
                                     false)
                             .build();
-            case VmInput.SyncFailed(var primary, var secondary, var reason)
+            case VmInput.SyncFailed(var primary, var secondary, var reason, var kind)
                     when isCurrentPair(state, primary, secondary) ->
                     SecondServerSearch.searchIfNeeded(
                                     abortSync(
                                             new VmDecisionBuilder(context, state),
                                             state,
-                                            reason,
+                                            new RefusalReason(reason, kind),
                                             true))
                             .build();
             case VmInput.PeerLost(var reporter, var peer, var reason)
@@ -240,23 +264,11 @@ final class VmPairing {
                                     "the servers lost contact before the sync completed: " + reason,
                                     false)
                             .build();
-            case VmInput.Tick _
-                    when EvacuationPolicy.isSyncTargetUnsuitable(state, context.view()) ->
+            case VmInput.Tick _ when reasonToAbort(state, context.view()).isPresent() ->
                     abortSync(
                                     new VmDecisionBuilder(context, state),
                                     state,
-                                    EvacuationPolicy.reasonToLeave(
-                                            state.vm(), state.secondary(), context.view()),
-                                    false)
-                            .build();
-            case VmInput.Tick _ when isSyncObsolete(state, context.view()) ->
-                    abortSync(
-                                    new VmDecisionBuilder(context, state),
-                                    state,
-                                    state.purpose() == PairPurpose.MIGRATION
-                                            ? "server %s is back in service"
-                                                    .formatted(state.primary().server())
-                                            : "the VM no longer needs this kind of secondary",
+                                    reasonToAbort(state, context.view()).orElseThrow(),
                                     false)
                             .build();
             default -> {
@@ -279,6 +291,20 @@ final class VmPairing {
                                         input));
             }
         };
+    }
+
+    static Optional<RefusalReason> reasonToAbort(Syncing state, ClusterView view) {
+        if (EvacuationPolicy.isSyncTargetUnsuitable(state, view)) {
+            return Optional.of(EvacuationPolicy.reasonToLeave(state.vm(), state.secondary(), view));
+        }
+        if (!isSyncObsolete(state, view)) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                RefusalReason.other(
+                        state.purpose() == PairPurpose.MIGRATION
+                                ? "server %s is back in service".formatted(state.primary().server())
+                                : "the VM no longer needs this kind of secondary"));
     }
 
     /**
@@ -305,6 +331,21 @@ final class VmPairing {
         return primary.equals(state.primary()) && secondary.equals(state.secondary());
     }
 
+    static VmDecisionBuilder recordProgress(
+            VmDecisionBuilder builder, Syncing state, VmInput.SyncAdvanced progress) {
+        // The primary does not know what a new mirror is meant to become.
+        var stage =
+                state.isAt(MirrorStep.COPY) && progress.stage() == SyncStage.MIRROR
+                        ? state.stage()
+                        : progress.stage();
+        return isCurrentPair(state, progress.primary(), progress.secondary())
+                        && shouldRecordProgress(state, stage, progress.percent())
+                ? builder.addEvent(
+                        new VmEvent.SyncProgressed(
+                                builder.at(), state.secondary(), stage, progress.percent()))
+                : builder;
+    }
+
     /**
      * Returns whether the progress is worth a journal entry. The end of a stage is not recorded,
      * because the next stage begins immediately. Progress within the {@code LOCKSTEP} stage is not
@@ -320,12 +361,18 @@ final class VmPairing {
 
     private static Decision<VmEvent, VmAction> onSyncConfirmed(
             VmDecisionBuilder builder, Syncing state) {
-        if (state.purpose() == PairPurpose.MIRROR) {
-            return VmMirror.onMirrorSynced(builder, state.primary(), state.secondary()).build();
+        if (state.isAt(MirrorStep.COPY)) {
+            return MirrorConversion.onMirrorCopied(builder, state).build();
         }
-        if (state.purpose() == PairPurpose.MIGRATION) {
-            return completeMigration(builder, state).build();
-        }
+        return switch (state.purpose()) {
+            case MIRROR ->
+                    VmMirror.onMirrorSynced(builder, state.primary(), state.secondary()).build();
+            case MIGRATION -> completeMigration(builder, state).build();
+            case LOCKSTEP -> onLockstepConfirmed(builder, state).build();
+        };
+    }
+
+    static VmDecisionBuilder onLockstepConfirmed(VmDecisionBuilder builder, Syncing state) {
         builder.addEvent(
                         new VmEvent.LockstepReached(
                                 builder.at(), state.primary(), state.secondary()))
@@ -335,7 +382,7 @@ final class VmPairing {
         if (state.spec().isMirrored()) {
             lockstepChecks(state.primary(), state.secondary()).forEach(builder::addAction);
         }
-        return builder.build();
+        return builder;
     }
 
     /**
@@ -343,7 +390,7 @@ final class VmPairing {
      * target has the complete VM, and the guest is paused on both servers. Neither server resumes
      * the guest until the journal has stored this decision (safety rule 24).
      */
-    private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
+    static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), state.secondary())) {
             return abortSync(builder, state, "the target server is not responding", false);
         }
@@ -364,7 +411,7 @@ final class VmPairing {
     }
 
     /**
-     * Aborts the sync and terminates the secondary.
+     * Aborts the sync and terminates the secondary, unless that is the VM's mirror.
      *
      * @param skipGoSolo true if the primary has already left the pair or is also being terminated
      */
@@ -377,6 +424,11 @@ final class VmPairing {
             VmDecisionBuilder builder, Syncing state, RefusalReason reason, boolean skipGoSolo) {
         if (state.vm().diskLender().isPresent()) {
             return BorrowedDisks.abortMigration(builder, state, reason);
+        }
+        if (state.keepsMirror()) {
+            return skipGoSolo
+                    ? MirrorConversion.abandon(builder, state, reason.text())
+                    : MirrorConversion.abort(builder, state, reason);
         }
         builder.addEvent(
                 new VmEvent.PairAborted(

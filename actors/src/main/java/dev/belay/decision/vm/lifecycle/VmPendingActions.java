@@ -2,6 +2,7 @@ package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.LockstepMemory;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.VmPriority;
@@ -139,17 +140,18 @@ public final class VmPendingActions {
             }
             case Syncing s -> {
                 var actions = new ArrayList<VmAction>();
-                actions.add(VmPairing.prepareSecondaryAction(s));
+                actions.add(MirrorConversion.prepareAction(s));
                 actions.add(
                         VmActions.checkPrimary(
                                 s.vm(), s.primary(), s.secondary().epoch().previous()));
                 actions.add(VmActions.checkIncarnation(s.primary()));
                 actions.add(VmActions.checkIncarnation(s.secondary()));
-                actions.add(renewReservation(s.vm(), s.primary()));
                 actions.add(
-                        VmActions.reserve(
-                                s.secondary(),
-                                PairEligibility.secondServerMemoryMiB(s.spec(), s.purpose())));
+                        s.purpose() == PairPurpose.LOCKSTEP
+                                ? VmActions.reserve(s.primary(), LockstepMemory.onPrimary(s.spec()))
+                                : renewReservation(s.vm(), s.primary()));
+                actions.add(VmActions.reserveForSecondary(s));
+                actions.addAll(MirrorConversion.pendingActions(s));
                 // A sync that sets up a mirror copies only the disks, so the ISOs may change
                 // meanwhile. Other syncs transfer the running guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
@@ -171,7 +173,7 @@ public final class VmPendingActions {
                 }
                 actions.add(VmActions.checkIncarnation(s.primary()));
                 actions.add(VmActions.checkIncarnation(s.secondary()));
-                actions.add(renewReservation(s.vm(), s.primary()));
+                actions.add(VmActions.reserve(s.primary(), LockstepMemory.onPrimary(s.spec())));
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(),

@@ -21,7 +21,8 @@ final class VmSlowPeer {
         var primary = report.primary();
         var peer = report.peer();
         if (!ReplicaIds.current(state).equals(Optional.of(primary))
-                || !ReplicaIds.secondary(state).equals(Optional.of(peer))) {
+                || !(ReplicaIds.secondary(state).equals(Optional.of(peer))
+                        || state.vm().mirror().equals(Optional.of(peer)))) {
             return VmDecisionBuilder.ignored("not about the current pair");
         }
         if (state.vm().diskLender().isPresent()
@@ -42,6 +43,8 @@ final class VmSlowPeer {
             case VmState.Running s -> VmMirror.dropMirrorIfSafe(builder, s, reason).build();
             case VmState.Lockstep s ->
                     VmSolo.goSolo(builder, s.primary(), s.secondary(), reason).build();
+            case VmState.Syncing s when s.keepsMirror() ->
+                    MirrorConversion.dropMirrorIfSafe(builder, s, reason).build();
             case VmState.Syncing s when s.purpose() != PairPurpose.MIGRATION ->
                     VmPairing.abortSync(builder, s, reason, false).build();
             default -> VmDecisionBuilder.ignored("the pair is about to end");

@@ -20,6 +20,7 @@ import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.WireNames;
 import java.time.Duration;
@@ -264,16 +265,24 @@ final class VmSolo {
                 .map(survivor ->
                         survivor.equals(state.secondary())
                                 ? beginHandOver(state, context, false)
-                                : plannedFailover(
-                                                state,
-                                                context,
-                                                survivor,
-                                                EvacuationPolicy.departureReason(
-                                                        state.vm(),
-                                                        state.secondary(),
-                                                        context.view()))
-                                        .build())
+                                : giveUpSecondary(state, context).build())
                 .orElseGet(() -> VmDecisionBuilder.ignored("running in lockstep"));
+    }
+
+    /** The secondary's disks stay a mirror, if they may, until another server has a copy. */
+    private static VmDecisionBuilder giveUpSecondary(Lockstep state, VmDecisionContext context) {
+        return ConversionPlanner.canSecondaryBecomeMirror(state, context.view())
+                ? MirrorConversion.begin(
+                        new VmDecisionBuilder(context, state),
+                        state.primary(),
+                        state.secondary(),
+                        PairPurpose.MIRROR)
+                : plannedFailover(
+                        state,
+                        context,
+                        state.primary(),
+                        EvacuationPolicy.departureReason(
+                                state.vm(), state.secondary(), context.view()));
     }
 
     static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
@@ -344,6 +353,12 @@ final class VmSolo {
      * runs alone.
      */
     static VmDecisionBuilder leaveLockstep(VmDecisionBuilder builder, Lockstep state) {
+        // The builder has the state after any stop request.
+        if (builder.state() instanceof Lockstep current
+                && ConversionPlanner.canSecondaryBecomeMirror(current, builder.view())) {
+            return MirrorConversion.begin(
+                    builder, state.primary(), state.secondary(), PairPurpose.MIRROR);
+        }
         return selectWinner(builder.context(), state)
                 .map(winner ->
                         goSolo(
@@ -416,22 +431,34 @@ final class VmSolo {
     }
 
     private static VmDecisionBuilder onWentSolo(VmDecisionBuilder builder, ReplicaId winner) {
-        var context = builder.context();
-        builder.addFailoverStep("resumed on %s with memory intact".formatted(winner.server()))
-                .addEvent(new VmEvent.SoloReached(context.at(), winner));
-        builder.vm()
-                .failover()
-                .ifPresent(failover ->
-                        builder.addEvent(
-                                new VmEvent.FailoverEnded(
-                                        context.at(),
-                                        failover.completedOn(winner.server(), context.at()))));
+        builder.addFailoverStep(resumedStep(winner))
+                .addEvent(new VmEvent.SoloReached(builder.at(), winner));
+        closeFailoverReport(builder, winner);
         return builder.vm().shouldRun() || DiskJobs.mustDeferPlannedChanges(builder)
                 ? SecondServerSearch.searchIfNeeded(builder)
                 : stopReplica(
                         builder,
                         winner,
                         builder.vm().deleting() || builder.vm().intent().revert().isPresent());
+    }
+
+    /** Ends the report of a migration whose source has become the mirror. */
+    static void endFailover(VmDecisionBuilder builder, ReplicaId winner) {
+        closeFailoverReport(builder.addFailoverStep(resumedStep(winner)), winner);
+    }
+
+    private static String resumedStep(ReplicaId winner) {
+        return "resumed on %s with memory intact".formatted(winner.server());
+    }
+
+    private static void closeFailoverReport(VmDecisionBuilder builder, ReplicaId winner) {
+        builder.vm()
+                .failover()
+                .ifPresent(failover ->
+                        builder.addEvent(
+                                new VmEvent.FailoverEnded(
+                                        builder.at(),
+                                        failover.completedOn(winner.server(), builder.at()))));
     }
 
     // --- Tracking losers until they terminate ---

@@ -97,7 +97,7 @@ public final class VmStateMachine {
                             .orElseGet(() -> VmGuestEvents.onHealthReported(s, context, report));
             case Present s
                     when input instanceof VmInput.SecondaryReady(var replicaId, _)
-                            && !expectedReplicas(s).contains(replicaId) ->
+                            && !ReplicaIds.all(s).contains(replicaId) ->
                     onReplicaSeen(s, replicaId);
             // Release an unused reservation, or the server will keep reporting it.
             case Present s
@@ -166,7 +166,7 @@ public final class VmStateMachine {
      * a higher epoch than the previous replica.
      */
     private static Decision<VmEvent, VmAction> onReplicaSeen(Present state, ReplicaId replicaId) {
-        if (expectedReplicas(state).contains(replicaId)) {
+        if (ReplicaIds.all(state).contains(replicaId)) {
             return VmDecisionBuilder.ignored("this is the expected instance");
         }
         return replicaId.epoch().isAfter(state.vm().epoch())
@@ -195,17 +195,11 @@ public final class VmStateMachine {
                 };
         return isRequested
                 || Stream.concat(
-                                expectedReplicas(state).stream(),
+                                ReplicaIds.all(state).stream(),
                                 state.vm().terminatingReplicas().stream())
                         .anyMatch(replicaId ->
                                 ReplicaIds.isHostedBy(
                                         replicaId, reserved.server(), reserved.incarnation()));
-    }
-
-    private static List<ReplicaId> expectedReplicas(VmState state) {
-        return Stream.concat(
-                        ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
-                .toList();
     }
 
     private static Decision<VmEvent, VmAction> whenWaiting(

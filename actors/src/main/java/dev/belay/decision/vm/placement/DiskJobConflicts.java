@@ -102,6 +102,10 @@ public final class DiskJobConflicts {
         return state instanceof VmState.Running s
                 ? vm.needsLockstep()
                         && vm.mirror().isPresent()
+                        // A level change that keeps failing must not keep backups from running.
+                        && ServerEligibility.refusalsReportedByServers(
+                                        vm.pairingAttempts().refusals())
+                                .isEmpty()
                         && PairEligibility.hasCandidate(
                                 vm, PairPurpose.LOCKSTEP, s.replicaId(), view)
                 : state instanceof VmState.Lockstep && !vm.needsLockstep();

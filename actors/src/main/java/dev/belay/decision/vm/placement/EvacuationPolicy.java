@@ -44,7 +44,7 @@ public final class EvacuationPolicy {
      * of them after the VM reaches lockstep. This limit must be higher than that remainder, or such
      * a VM could never attempt a migration.
      */
-    public static final int MAX_MIGRATION_ATTEMPTS = 5;
+    public static final int MAX_MIGRATION_ATTEMPTS = Vm.PairingAttempts.MAX_MIGRATIONS;
 
     private EvacuationPolicy() {}
 

@@ -18,6 +18,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -32,14 +33,14 @@ import java.util.stream.Stream;
  * guest, so it needs a compatible QEMU and CPU. A mirror has no such requirements.
  */
 public final class PairEligibility {
-    /** A secondary holds the guest's memory twice: the current state and the last checkpoint. */
-    private static final int SECONDARY_MEMORY_FACTOR = 2;
+    /** Each attempt slows the guest down, and fills the link. */
+    public static final Duration DELAY_AFTER_DECLINED_COPY = Duration.ofMinutes(30);
 
     private PairEligibility() {}
 
     public static int secondServerMemoryMiB(VmSpec spec, PairPurpose purpose) {
         return switch (purpose) {
-            case LOCKSTEP -> SECONDARY_MEMORY_FACTOR * spec.memoryMiB();
+            case LOCKSTEP -> LockstepMemory.onSecondary(spec);
             case MIRROR -> 0;
             case MIGRATION -> spec.memoryMiB();
         };

@@ -12,6 +12,7 @@ import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.Placement;
@@ -273,7 +274,11 @@ public final class ServerEligibility {
                 Stream.concat(
                                 ReplicaIds.current(state).stream(),
                                 ReplicaIds.secondary(state)
-                                        .filter(_ -> state instanceof VmState.Lockstep)
+                                        .filter(_ ->
+                                                state instanceof VmState.Lockstep
+                                                        || (state instanceof VmState.Syncing sync
+                                                                && sync.purpose()
+                                                                        != PairPurpose.MIRROR))
                                         .stream())
                         .anyMatch(replicaId -> replicaId.server().equals(server.name()));
         return ineligibilityReason(

@@ -13,8 +13,8 @@ final class CopyHealthEvents {
 
     static CopyHealth apply(Present before, VmEvent event) {
         var health = before.vm().copyHealth();
-        // A guest that runs on its mirror's disks migrates without a sync of the disks.
-        boolean syncsDisks = before.vm().diskLender().isEmpty();
+        // A mirror becomes a secondary or a migration target without a sync of the disks.
+        boolean syncsDisks = before.vm().mirror().isEmpty();
         return switch (event) {
             case VmEvent.CopyChecked(var at, var replica, var sequence, var check) ->
                     health.afterCheck(at, replica, sequence, check);
@@ -26,7 +26,8 @@ final class CopyHealthEvents {
                             new CopyHealth.Incident(id, at, server, description, false));
 
             case VmEvent.MirrorReached reached -> health.afterSync(reached.mirror().server());
-            case VmEvent.LockstepReached reached -> health.afterSync(reached.secondary().server());
+            case VmEvent.LockstepReached reached when syncsDisks ->
+                    health.afterSync(reached.secondary().server());
             case VmEvent.SoloGranted solo when syncsDisks && before instanceof Syncing ->
                     health.afterSync(solo.winner().server());
             case VmEvent.OutdatedCopyChosen(var at, var server, _, var acceptsAsIs, var damage) ->

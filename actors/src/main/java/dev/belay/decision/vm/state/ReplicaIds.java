@@ -19,7 +19,9 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Finds a VM's replicas (its processes, one per server) in a {@link VmState}, and checks whether a
@@ -64,13 +66,24 @@ public final class ReplicaIds {
         };
     }
 
+    /** Returns the replicas that should exist. There are three while a mirror is replaced. */
+    public static List<ReplicaId> all(VmState state) {
+        var mirror =
+                state instanceof Present s && !(s instanceof FailingOver)
+                        ? s.vm().mirror()
+                        : Optional.<ReplicaId>empty();
+        return Stream.of(current(state), secondary(state), mirror)
+                .flatMap(Optional::stream)
+                .distinct()
+                .toList();
+    }
+
     /**
      * Returns whether the replica or mirror belongs to a running VM and is not being terminated.
      */
     public static boolean isInService(Present state, ReplicaId replica) {
-        var expected = Optional.of(replica);
         return !(state instanceof Stopping || state instanceof FailingOver)
-                && (current(state).equals(expected) || secondary(state).equals(expected));
+                && all(state).contains(replica);
     }
 
     /** A running VM's two replicas. The peer is a mirror or a lockstep secondary. */

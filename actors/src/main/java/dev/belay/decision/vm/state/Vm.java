@@ -4,6 +4,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
@@ -202,8 +203,18 @@ public record Vm(
     public record PairingAttempts(int failures, List<PlacementRefusal> refusals) {
         public static final PairingAttempts NONE = new PairingAttempts(0, List.of());
 
+        /** The number of failures after which a VM with a mirror stops trying to migrate. */
+        public static final int MAX_MIGRATIONS = 5;
+
         public PairingAttempts {
             refusals = List.copyOf(refusals);
+        }
+
+        /** Returns the refusal of a memory copy that could not keep up with the guest. */
+        public Optional<PlacementRefusal> declinedCopy() {
+            return refusals.stream()
+                    .filter(refusal -> refusal.kind() == RefusalReason.Kind.BUSY_GUEST)
+                    .findFirst();
         }
     }
 

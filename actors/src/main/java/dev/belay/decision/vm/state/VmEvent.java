@@ -6,6 +6,7 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SharedDiskStatus;
@@ -211,9 +212,16 @@ public sealed interface VmEvent extends JournalEvent {
     /**
      * A second server was granted permission to run a replica. That replica is unusable until the
      * sync completes.
+     *
+     * @param startsAsMirror whether it is a mirror first, whatever it becomes in the end
      */
-    record PairGranted(Instant at, ReplicaId primary, ReplicaId secondary)
+    record PairGranted(
+            Instant at, ReplicaId primary, ReplicaId secondary, @Since(5) boolean startsAsMirror)
             implements VmEvent, GuardedEvent {
+        public PairGranted(Instant at, ReplicaId primary, ReplicaId secondary) {
+            this(at, primary, secondary, false);
+        }
+
         @Override
         public List<JournalGuard> guards() {
             return List.of(grantGuard(secondary));
@@ -273,6 +281,35 @@ public sealed interface VmEvent extends JournalEvent {
             return List.of(grantGuard(primary), grantGuard(mirror));
         }
     }
+
+    /**
+     * The two replicas change their roles, while both disk copies stay up to date (safety rule 53).
+     * This supersedes any earlier conversion. After a migration, the primary is the former mirror.
+     *
+     * @param conversion identifies the conversion, and is used by no replica
+     */
+    record ConversionBegan(
+            Instant at,
+            ReplicaId primary,
+            ReplicaId mirror,
+            Epoch conversion,
+            SyncStage stage,
+            MirrorStep step)
+            implements VmEvent, GuardedEvent {
+        @Override
+        public List<JournalGuard> guards() {
+            return List.of(grantGuard(primary), grantGuard(mirror));
+        }
+    }
+
+    /**
+     * The VM has a plain mirror again, or is about to lose one of its replicas.
+     *
+     * @param stopsMirror whether the mirror must terminate before the primary's lease counts as
+     *     proof, because it may still vouch for the primary (safety rule 14)
+     */
+    record ConversionEnded(Instant at, ReplicaId primary, ReplicaId mirror, boolean stopsMirror)
+            implements VmEvent {}
 
     /**
      * A write failed on the primary's local disks and has not been acknowledged to the guest yet.

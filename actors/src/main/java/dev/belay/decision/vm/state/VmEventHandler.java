@@ -2,6 +2,8 @@ package dev.belay.decision.vm.state;
 
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
+import dev.belay.decision.MirrorStep;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.vm.state.Vm.Problem;
 import dev.belay.decision.vm.state.VmState.Absent;
@@ -150,6 +152,10 @@ public final class VmEventHandler {
                             to.isPresent()
                                     ? vm.withMigrationTarget(to).withPairingAttempts(0, List.of())
                                     : vm.withMigrationTarget(to));
+            case VmEvent.LevelChanged(_, var level)
+                    when state instanceof Running
+                            && vm.pairingAttempts().declinedCopy().isPresent() ->
+                    withVm(state, withoutDeclinedCopy(vm.withLevel(level)));
             // Abandon any pending pairing, because it was requested for the old protection level.
             case VmEvent.LevelChanged(_, var level) ->
                     state instanceof Pairing pairing
@@ -200,7 +206,8 @@ public final class VmEventHandler {
             case VmEvent.VmStarted(_, var replicaId, _) ->
                     new Running(
                             capPairingFailures(
-                                    vm.withGuestRunRecorded()
+                                    withoutDeclinedCopy(vm)
+                                            .withGuestRunRecorded()
                                             .withoutBootOnce()
                                             .withResizingDisks(false)
                                             .withUpToDateDisksOn(replicaId.server())),
@@ -283,6 +290,8 @@ public final class VmEventHandler {
             case VmEvent.PairingTried _,
                     VmEvent.MirrorReached _,
                     VmEvent.LocalDisksOutdated _,
+                    VmEvent.ConversionBegan _,
+                    VmEvent.ConversionEnded _,
                     VmEvent.MirrorEnded _,
                     VmEvent.NoPeerFound _,
                     VmEvent.PairGranted _,
@@ -345,38 +354,31 @@ public final class VmEventHandler {
                     new Running(
                             vm.withPairingAttempts(vm.pairingAttempts().failures(), refusals),
                             requireRunningReplica(state, event));
-            case VmEvent.PairGranted(_, var primary, var secondary) ->
-                    new Syncing(
-                            state instanceof Pairing s
-                                    ? vm.withGrantedEpoch(secondary.epoch())
-                                            .withPairingAttempts(
-                                                    vm.pairingAttempts().failures(), s.refusals())
-                                    : vm.withGrantedEpoch(secondary.epoch()),
-                            primary,
-                            secondary,
-                            state instanceof Pairing s
-                                    ? s.firstStage()
-                                    : vm.diskLender().isPresent()
-                                            ? SyncStage.MIGRATION
-                                            : vm.firstSyncStage(),
-                            0);
+            case VmEvent.PairGranted granted -> afterPairGranted(state, granted);
             case VmEvent.SyncProgressed(_, var secondary, var stage, var percent) ->
                     state instanceof Syncing s && s.secondary().equals(secondary)
-                            ? new Syncing(vm, s.primary(), secondary, stage, percent)
+                            ? new Syncing(
+                                    vm, s.primary(), secondary, stage, percent, s.mirrorStep())
                             : state;
             case VmEvent.LockstepReached(_, var primary, var secondary) ->
                     new Lockstep(
-                            countLockstepAsFailureUntilStable(
-                                    vm.withUpToDateDisksOn(primary.server(), secondary.server())),
+                            countLockstepAsFailureUntilStable(vm)
+                                    .withoutMirror()
+                                    .withUpToDateDisksOn(primary.server(), secondary.server()),
                             primary,
                             secondary);
             case VmEvent.MirrorReached(_, var primary, var mirror) ->
                     new Running(
                             countMirrorAsFailureUntilStable(
-                                    vm.withMirror(mirror).withUpToDateDisksOn(primary.server())),
+                                            vm.mirror().map(vm::withTerminatingReplica).orElse(vm))
+                                    .withMirror(mirror)
+                                    .withUpToDateDisksOn(primary.server()),
                             primary);
+            case VmEvent.ConversionBegan began -> afterConversionBegan(vm, began);
+            case VmEvent.ConversionEnded(_, var primary, var mirror, var stopsMirror) ->
+                    new Running(stopsMirror ? vm.withTerminatingReplica(mirror) : vm, primary);
             case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
-                    new Running(vm.withDisksBorrowedFrom(mirror), primary);
+                    new Running(withoutDeclinedCopy(vm).withDisksBorrowedFrom(mirror), primary);
             // A failover need not wait for the mirror to terminate. Unlike a lockstep peer, a
             // mirror cannot extend the watchdog deadline of the lost primary (safety rule 14).
             case VmEvent.MirrorEnded(_, _, var mirror, _) ->
@@ -385,13 +387,12 @@ public final class VmEventHandler {
                             state instanceof FailingOver
                                     ? vm.withoutMirror()
                                     : vm.withoutMirror().withTerminatingReplica(mirror));
-            // The secondary has the only up-to-date disks, so it must not be terminated.
+            // The secondary has up-to-date disks, so it must not be terminated.
             case VmEvent.PairAborted aborted
-                    when hasEpoch(vm.diskLender(), aborted.secondary().epoch()) ->
+                    when hasEpoch(vm.mirror(), aborted.secondary().epoch()) ->
                     new Running(
                             vm.withPairingAttempts(
-                                    vm.pairingAttempts().failures() + 1,
-                                    List.of(aborted.refusal())),
+                                    failuresAfter(vm, aborted), List.of(aborted.refusal())),
                             aborted.primary());
             case VmEvent.PairAborted aborted -> {
                 var secondary = aborted.secondary();
@@ -400,7 +401,7 @@ public final class VmEventHandler {
                 refusals.add(aborted.refusal());
                 var updatedVm =
                         vm.withTerminatingReplica(secondary)
-                                .withPairingAttempts(vm.pairingAttempts().failures() + 1, refusals);
+                                .withPairingAttempts(failuresAfter(vm, aborted), refusals);
                 yield aborted.skipGoSolo()
                         ? new Running(updatedVm, aborted.primary())
                         : new GoingSolo(updatedVm, aborted.primary(), secondary);
@@ -408,7 +409,9 @@ public final class VmEventHandler {
             case VmEvent.SoloGranted(_, var winner, var loser, _) ->
                     new GoingSolo(
                             // A completed migration ends the search for a second server.
-                            (state instanceof Syncing ? vm.withPairingAttempts(0, List.of()) : vm)
+                            (state instanceof Syncing
+                                            ? vm.withPairingAttempts(0, List.of())
+                                            : withoutDeclinedCopy(vm))
                                     .withoutMirror()
                                     .withUpToDateDisksOn(winner.server())
                                     .withTerminatingReplica(loser),
@@ -421,6 +424,53 @@ public final class VmEventHandler {
                     withVm(state, vm.withoutTerminatingReplica(replicaId));
             default -> throw corruptHistory(state, event);
         };
+    }
+
+    private static Syncing afterPairGranted(Present state, VmEvent.PairGranted granted) {
+        var vm = state.vm();
+        var epoch = granted.secondary().epoch();
+        // A disk lender keeps its epoch, which may be older than the last conversion.
+        var updatedVm = epoch.isAfter(vm.epoch()) ? vm.withGrantedEpoch(epoch) : vm;
+        return new Syncing(
+                state instanceof Pairing s
+                        ? updatedVm.withPairingAttempts(
+                                vm.pairingAttempts().failures(), s.refusals())
+                        : updatedVm,
+                granted.primary(),
+                granted.secondary(),
+                state instanceof Pairing s
+                        ? s.firstStage()
+                        : vm.diskLender().isPresent() ? SyncStage.MIGRATION : vm.firstSyncStage(),
+                0,
+                Optional.of(MirrorStep.COPY).filter(_ -> granted.startsAsMirror()));
+    }
+
+    private static Syncing afterConversionBegan(Vm vm, VmEvent.ConversionBegan began) {
+        boolean hasMigrated = vm.mirror().equals(Optional.of(began.primary()));
+        return new Syncing(
+                (hasMigrated ? vm.withPairingAttempts(0, List.of()) : vm)
+                        .withGrantedEpoch(began.conversion())
+                        .withMirror(began.mirror()),
+                began.primary(),
+                began.mirror(),
+                began.stage(),
+                0,
+                Optional.of(began.step()));
+    }
+
+    /** The long wait after a declined copy must not delay a new mirror or an escape from a disk. */
+    private static Vm withoutDeclinedCopy(Vm vm) {
+        return vm.pairingAttempts().declinedCopy().isPresent()
+                ? vm.withPairingAttempts(0, List.of())
+                : vm;
+    }
+
+    /** Another attempt would only slow down a busy guest again, so one uses up all of them. */
+    private static int failuresAfter(Vm vm, VmEvent.PairAborted aborted) {
+        int failures = vm.pairingAttempts().failures() + 1;
+        return aborted.kind() == RefusalReason.Kind.BUSY_GUEST
+                ? Math.max(failures, Vm.PairingAttempts.MAX_MIGRATIONS)
+                : failures;
     }
 
     /**
@@ -441,9 +491,10 @@ public final class VmEventHandler {
      * likely to reach it again.
      */
     private static Vm countLockstepAsFailureUntilStable(Vm vm) {
+        // The mirror that lockstep began with has been counted already.
+        int failures = vm.pairingAttempts().failures() + (vm.mirror().isPresent() ? 0 : 1);
         return vm.withPairingAttempts(
-                Math.min(vm.pairingAttempts().failures() + 1, MAX_CARRIED_OVER_FAILURES),
-                List.of());
+                Math.clamp(failures, 1, MAX_CARRIED_OVER_FAILURES), List.of());
     }
 
     /**
@@ -476,7 +527,9 @@ public final class VmEventHandler {
             case Running s -> new Running(vm, s.replicaId());
             case Pairing s ->
                     new Pairing(vm, s.replicaId(), s.candidate(), s.refusals(), s.firstStage());
-            case Syncing s -> new Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
+            case Syncing s ->
+                    new Syncing(
+                            vm, s.primary(), s.secondary(), s.stage(), s.percent(), s.mirrorStep());
             case Lockstep s -> new Lockstep(vm, s.primary(), s.secondary());
             case GoingSolo s -> new GoingSolo(vm, s.winner(), s.loser());
             case Stopping s -> new Stopping(vm, s.replicaId(), s.kill(), s.restartElsewhere());

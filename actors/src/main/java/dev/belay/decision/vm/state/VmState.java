@@ -1,16 +1,19 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The lifecycle state of a VM. A replica is the VM's process on one server. Its {@link ReplicaId}
@@ -102,12 +105,48 @@ public sealed interface VmState {
 
     /**
      * The VM runs on the primary while its disks, memory or both are copied to the secondary. The
-     * secondary is unusable until the sync completes (safety rule 22).
+     * secondary is unusable until the sync completes (safety rule 22), unless it is the VM's
+     * mirror.
+     *
+     * @param mirrorStep empty if the disks and the memory are copied in one step
      */
-    record Syncing(Vm vm, ReplicaId primary, ReplicaId secondary, SyncStage stage, int percent)
+    record Syncing(
+            Vm vm,
+            ReplicaId primary,
+            ReplicaId secondary,
+            SyncStage stage,
+            int percent,
+            @Since(5) Optional<MirrorStep> mirrorStep)
             implements Present {
+        public Syncing(
+                Vm vm, ReplicaId primary, ReplicaId secondary, SyncStage stage, int percent) {
+            this(vm, primary, secondary, stage, percent, Optional.empty());
+        }
+
+        /** Returns what the secondary becomes in the end. */
         public PairPurpose purpose() {
             return stage.purpose();
+        }
+
+        /** Returns what the secondary becomes in the current step. */
+        public PairPurpose stepPurpose() {
+            return isAt(MirrorStep.COPY) || isAt(MirrorStep.SWITCH)
+                    ? PairPurpose.MIRROR
+                    : purpose();
+        }
+
+        public boolean isAt(MirrorStep step) {
+            return mirrorStep.equals(Optional.of(step));
+        }
+
+        /** Returns whether a mirror receives every write meanwhile, so that the VM can restart. */
+        public boolean keepsMirror() {
+            return mirrorStep.isPresent() && vm.mirror().isPresent();
+        }
+
+        /** Returns the mirror that the secondary is about to replace. */
+        public Optional<ReplicaId> outgoingMirror() {
+            return vm.mirror().filter(mirror -> !mirror.equals(secondary));
         }
     }
 

@@ -139,7 +139,8 @@ class VmExplanationTest {
 
     @ParameterizedTest
     @CsvSource({
-        "PT5S, About a minute",
+        "PT5S, Less than a minute",
+        "PT50S, About a minute",
         "PT3M40S, About 4 minutes until",
         "PT1H50M, About 110 minutes until",
         "PT5H20M, About 5 hours until"
@@ -300,7 +301,7 @@ class VmExplanationTest {
                                         lockstepVm().withPairingAttempts(0, refusals),
                                         ALPHA_REPLICA),
                                 BOTH_SERVERS_UP))
-                .contains("2048 MiB", "(beta: its disk is full)");
+                .contains("2180 MiB", "(beta: its disk is full)");
         assertThat(
                         explain(
                                 new Running(

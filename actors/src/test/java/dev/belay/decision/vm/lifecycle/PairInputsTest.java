@@ -278,8 +278,6 @@ class PairInputsTest {
 
     @Nested
     class Timers {
-        private static final VmAction SCHEDULE_RETRY =
-                new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_7);
 
         @Test
         void schedulesRetryAfterFailureOrRefusal() {
@@ -289,7 +287,11 @@ class PairInputsTest {
                             lockstepVm().withPairingAttempts(1, List.of()),
                             lockstepVm().withPairingAttempts(0, refusals))) {
                 assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA)))
-                        .contains(SCHEDULE_RETRY);
+                        .contains(
+                                new VmAction.ScheduleBackOffEnd(
+                                        Duration.ofMillis(
+                                                vm.pairingAttempts().failures() == 1 ? 250 : 1000),
+                                        EPOCH_7));
             }
         }
 
@@ -308,7 +310,7 @@ class PairInputsTest {
                                     .withDesiredState(DesiredState.STOPPED, false)
                                     .withPairingAttempts(1, List.of()))) {
                 assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA)))
-                        .doesNotContain(SCHEDULE_RETRY);
+                        .doesNotHaveAnyElementsOfTypes(VmAction.ScheduleBackOffEnd.class);
             }
         }
 

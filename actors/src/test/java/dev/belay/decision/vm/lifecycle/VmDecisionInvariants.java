@@ -105,7 +105,7 @@ public final class VmDecisionInvariants {
                                     });
                     activeReplicaId = Optional.empty();
                 }
-                case VmEvent.PairGranted(_, var primary, var secondary) -> {
+                case VmEvent.PairGranted(_, var primary, var secondary, _) -> {
                     assertThat(
                                     VmStateMachine.vmOf(state).isResizingDisks()
                                             && diskLender(previousState).isEmpty())

@@ -67,11 +67,12 @@ class VmLevelsTest {
     }
 
     @Test
-    void warnsAboutMoreThanTwoCpusDisksOrNics() {
+    void warnsAboutMoreThanFourCpusOrTwoDisksOrNics() {
         assertThat(explanation(lockstepSpec(2, DiskKind.MIRRORED))).doesNotContain("tested");
         assertThat(explanation(lockstepSpec(3, DiskKind.MIRRORED)))
                 .startsWith("Running on server alpha")
-                .contains("3 CPUs", "3 disks", "3 NICs");
+                .contains("has 3 disks and 3 NICs");
+        assertThat(explanation(lockstepSpec(5, DiskKind.MIRRORED))).contains("5 CPUs");
         assertThat(
                         explanation(
                                 lockstepSpec(3, DiskKind.MIRRORED)

@@ -13,7 +13,6 @@ import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
-import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
@@ -110,12 +109,14 @@ class VmLockstepTest {
     @Nested
     class InitialSync {
         @Test
-        void secondaryReservesTwiceTheVmMemory() {
+        void secondaryReservesTwiceTheVmMemoryAndQemuItself() {
             assertThat(assertAccepted(RUNNING, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(new VmEvent.PairingTried(NOW, BETA, List.of())),
-                                    List.of(new VmAction.Reserve(BETA, EPOCH_8, 2 * MEMORY_MIB))));
+                                    List.of(
+                                            new VmAction.Reserve(
+                                                    BETA, EPOCH_8, Samples.SECONDARY_MIB))));
         }
 
         @Test
@@ -387,7 +388,7 @@ class VmLockstepTest {
                                     List.of(),
                                     List.of(
                                             new VmAction.ScheduleBackOffEnd(
-                                                    Duration.ofSeconds(1), EPOCH_8))));
+                                                    Duration.ofMillis(250), EPOCH_8))));
             assertThat(VmExplanation.of(state, BOTH_SERVERS_UP.view())).contains("beta: disk full");
             // The previous secondary must terminate before the retry.
             assertThat(stateAfter(state, new VmInput.BackOffElapsed(EPOCH_8)))
@@ -427,7 +428,7 @@ class VmLockstepTest {
                         .filteredOn(VmAction.ScheduleBackOffEnd.class::isInstance)
                         .singleElement()
                         .extracting(action -> ((VmAction.ScheduleBackOffEnd) action).delay())
-                        .satisfies(delay -> assertThat(delay.toSeconds()).isBetween(1L, 4L));
+                        .satisfies(delay -> assertThat(delay.toMillis()).isBetween(250L, 4000L));
                 state = applyEvents(state, decision.events());
             }
         }
@@ -542,7 +543,7 @@ class VmLockstepTest {
             assertThat(VmStateMachine.decide(state, lowMemory, new VmInput.Tick()))
                     .isInstanceOf(Ignored.class);
             assertThat(VmExplanation.of(state, lowMemory.view()))
-                    .contains("beta: only 2047 MiB of 8192", "2048 MiB needed");
+                    .contains("beta: only 2047 MiB of 8192", "2180 MiB needed");
             assertThat(VmExplanation.protection(state, lowMemory.view()))
                     .isEqualTo(Protection.DEGRADED);
         }

@@ -383,7 +383,7 @@ class VmMirrorTest {
                             new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(decision.actions())
                     .containsExactly(
-                            new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
+                            new VmAction.ScheduleBackOffEnd(Duration.ofMillis(250), EPOCH_8));
             var unmirrored = applyEvents(goingSolo, decision.events());
             assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
@@ -616,7 +616,8 @@ class VmMirrorTest {
                     stateAfter(
                             unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
             assertThat(assertAccepted(cleanedUp, BOTH_SERVERS_UP, TICK).actions())
-                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8.next(), 2 * MEMORY_MIB));
+                    .containsExactly(
+                            new VmAction.Reserve(BETA, EPOCH_8.next(), Samples.SECONDARY_MIB));
         }
 
         /**

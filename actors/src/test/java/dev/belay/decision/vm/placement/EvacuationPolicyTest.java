@@ -529,7 +529,7 @@ class EvacuationPolicyTest {
             var syncFailed =
                     new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "its disk is full");
             assertThat(actions(MIGRATING, EVACUATING_ALPHA, syncFailed))
-                    .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
+                    .contains(new VmAction.ScheduleBackOffEnd(Duration.ofMillis(250), EPOCH_8));
             var refusals = List.of(new PlacementRefusal(BETA, "its disk is full", true));
             var failedRepeatedly =
                     new Running(

@@ -122,7 +122,7 @@ class EvacuationTargetTest {
                         BETA_REPLICA);
         var context =
                 contextWithClaim(
-                        memoryClaim("db", 0, 4096 - 2 * MEMORY_MIB),
+                        memoryClaim("db", 0, 4096 - Samples.SECONDARY_MIB),
                         ALPHA_IN_MAINTENANCE,
                         serverInMaintenance(BETA, INCARNATION_1, false),
                         upServer(GAMMA, INCARNATION_1, 4096));

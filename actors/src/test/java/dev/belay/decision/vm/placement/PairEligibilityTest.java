@@ -8,7 +8,6 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.INCARNATION_2;
-import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.OLDER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
@@ -332,7 +331,9 @@ class PairEligibilityTest {
                 .isEqualTo(
                         Samples.accepted(
                                 List.of(new VmEvent.PairingTried(NOW, GAMMA, List.of())),
-                                List.of(new VmAction.Reserve(GAMMA, EPOCH_8, 2 * MEMORY_MIB))));
+                                List.of(
+                                        new VmAction.Reserve(
+                                                GAMMA, EPOCH_8, Samples.SECONDARY_MIB))));
     }
 
     @Test

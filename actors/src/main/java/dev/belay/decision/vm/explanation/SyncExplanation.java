@@ -1,0 +1,87 @@
+package dev.belay.decision.vm.explanation;
+
+import dev.belay.decision.MirrorStep;
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.model.PairPurpose;
+import java.util.Optional;
+
+/** Describes a copy of a VM's disks or memory to the operator. */
+public final class SyncExplanation {
+    private SyncExplanation() {}
+
+    /** {@code migrationReason} is a clause that follows the source server's name. */
+    static String describe(Syncing state, String migrationReason, ClusterView view) {
+        var source = state.primary().server();
+        var target = state.secondary().server();
+        if (state.vm().diskLender().isPresent()) {
+            return "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %s"
+                    .formatted(source, target, describeProgress(state, view));
+        }
+        if (state.keepsMirror()
+                && !state.isAt(MirrorStep.COPY)
+                && state.stepPurpose() == PairPurpose.MIRROR) {
+            return "Running on server %s. Server %s has its disks, and is confirming its role as the mirror."
+                    .formatted(source, target);
+        }
+        var work =
+                state.purpose() != PairPurpose.MIGRATION
+                        ? "Running on server %s. Server %s is %s: "
+                                .formatted(source, target, describeSyncStage(state.stage()))
+                        : (state.isAt(MirrorStep.COPY)
+                                        ? "Running on server %s%s. Live-migrating to server %s, which is syncing disks first: "
+                                        : "Running on server %s%s. Live-migrating to server %s: ")
+                                .formatted(source, migrationReason, target);
+        return work
+                + describeProgress(state, view)
+                + state.vm()
+                        .mirror()
+                        .map(mirror ->
+                                " Meanwhile, its disks stay mirrored to server %s."
+                                        .formatted(mirror.server()))
+                        .orElse("");
+    }
+
+    private static String describeProgress(Syncing state, ClusterView view) {
+        return state.percent()
+                + "%."
+                + view.estimates().describeRemainingTime(state.name(), milestone(state));
+    }
+
+    private static String milestone(Syncing state) {
+        if (state.isAt(MirrorStep.COPY)) {
+            return "its memory is copied next";
+        }
+        return state.purpose() == PairPurpose.MIGRATION
+                ? "the migration completes"
+                : "the VM is protected";
+    }
+
+    private static String describeSyncStage(SyncStage stage) {
+        return switch (stage) {
+            case DISKS, MIRROR -> "syncing disks";
+            case MEMORY -> "syncing memory";
+            case LOCKSTEP -> "entering lockstep";
+            case MIGRATION -> "receiving the VM";
+        };
+    }
+
+    /** Returns why the VM's last memory copy was given up, unless another has begun. */
+    public static Optional<String> declinedCopy(VmState state) {
+        return state instanceof Running running
+                ? running.vm().pairingAttempts().declinedCopy().map(PlacementRefusal::explanation)
+                : Optional.empty();
+    }
+
+    static String describeDeclinedMigration(VmState state) {
+        return state instanceof Running running && !running.vm().needsLockstep()
+                ? declinedCopy(state)
+                        .map(" Its last live migration was declined, because %s."::formatted)
+                        .orElse("")
+                : "";
+    }
+}

@@ -1,0 +1,124 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.NOW;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.RefusalReason;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.spec.ProtectionLevel;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Checks what the operator sees of a conversion. The explorer checks its safety. */
+class MirrorConversionTest {
+    private static final VmDecisionContext CONTEXT =
+            new VmDecisionContext(NOW, "alpha", Samples.BOTH_SERVERS_UP.view(), List.of(), true);
+    private static final VmInput RAISE = new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
+    private static final String RATES =
+            "the guest writes 300 MB/s of memory, and the link carries 12 MB/s";
+
+    private VmState state =
+            new VmState.Running(
+                    Samples.vmWithMirroredDisk()
+                            .withGrantedEpoch(EPOCH_8)
+                            .withMirror(BETA_REPLICA)
+                            .withUpToDateDisksOn(ALPHA, BETA),
+                    ALPHA_REPLICA);
+
+    private void apply(VmInput input) {
+        if (VmStateMachine.decide(state, CONTEXT, input)
+                instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
+            state = Samples.applyEvents(state, accepted.events());
+        }
+    }
+
+    private Vm vm() {
+        return ((VmState.Present) state).vm();
+    }
+
+    private String explanation() {
+        return VmExplanation.of(state, CONTEXT.view());
+    }
+
+    private void declineCopy() {
+        apply(
+                new VmInput.ConversionFailed(
+                        vm().epoch(), ALPHA_REPLICA, RATES, RefusalReason.Kind.BUSY_GUEST));
+        assertThat(explanation()).contains("confirming its role as the mirror");
+        apply(new VmInput.ConversionConfirmed(vm().epoch()));
+        apply(new VmInput.Tick());
+        assertThat(state).isInstanceOf(VmState.Running.class);
+        assertThat(vm().mirror()).contains(BETA_REPLICA);
+        assertThat(vm().upToDateServers()).containsExactlyInAnyOrder(ALPHA, BETA);
+    }
+
+    @Test
+    void mirrorStaysUpToDateWhileMemoryIsCopied() {
+        apply(RAISE);
+
+        assertThat(explanation())
+                .contains("syncing memory", "its disks stay mirrored to server beta");
+        assertThat(vm().upToDateServers()).containsExactlyInAnyOrder(ALPHA, BETA);
+    }
+
+    @Test
+    void declinedLockstepIsExplainedAndRetriedOnRequest() {
+        apply(RAISE);
+        declineCopy();
+        assertThat(explanation())
+                .contains("Lockstep was declined, because " + RATES, "every 30 minutes");
+
+        apply(RAISE);
+
+        assertThat(explanation()).contains("syncing memory");
+    }
+
+    @Test
+    void declinedMigrationIsCanceledAndExplained() {
+        apply(new VmInput.Migrate(BETA));
+        apply(new VmInput.Tick());
+        declineCopy();
+
+        assertThat(vm().migrationTarget()).isEmpty();
+        assertThat(explanation()).contains("live migration was declined, because " + RATES);
+    }
+
+    @Test
+    void mirrorThatIsLostAfterADeclinedCopyIsReplacedWithoutTheLongDelay() {
+        apply(RAISE);
+        declineCopy();
+
+        apply(
+                new VmInput.PeerLost(
+                        ALPHA_REPLICA, BETA_REPLICA, "a write did not reach both disks"));
+        apply(new VmInput.ReplicaGone(BETA_REPLICA, VmInput.Cause.STOPPED, ""));
+        apply(new VmInput.SoloStarted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+
+        assertThat(state).isInstanceOf(VmState.Pairing.class);
+    }
+
+    @Test
+    void failingLevelChangeDoesNotBlockBackups() {
+        apply(RAISE);
+        apply(
+                new VmInput.ConversionFailed(
+                        vm().epoch(), ALPHA_REPLICA, "no relay", RefusalReason.Kind.OTHER));
+        apply(new VmInput.ConversionConfirmed(vm().epoch()));
+
+        assertThat(DiskJobConflicts.jobRejectionReason((VmState.Present) state, CONTEXT.view()))
+                .isEmpty();
+    }
+}
