@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Puts load on PostgreSQL and nginx in a lockstep VM. Cutting the power of either server must not
- * affect any connected client.
+ * Puts load on PostgreSQL and nginx in a lockstep VM with 4 GiB and 4 vCPUs. Cutting the power of
+ * either server must not affect any connected client.
  */
 @Tag("guests")
 class RealProgramsTest {
@@ -29,12 +29,16 @@ class RealProgramsTest {
     /** The short cool-down lets a failed server host VMs again soon after it returns. */
     @RegisterExtension
     static final LabExtension LAB =
-            new LabExtension(VM, options -> options.withSettings("belay.calm.cool-down = 1s"));
+            new LabExtension(
+                    VM,
+                    options ->
+                            options.withSettings(
+                                    "belay { calm.cool-down = 1s, server.memory-mib = 10240 }"));
 
     @Test
     void httpsAndDatabaseClientsSurvivePowerCutOfEachServer() throws IOException {
         var cluster = new ClusterDriver(LAB.lab());
-        var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
+        var guest = DebianGuest.create(LAB.lab(), VM, 4, 4096, System.err::println);
         LAB.lab().post("/api/v1/vms/" + VM + "/protect?level=system");
         LAB.lab().awaitLockstep(VM, SYNC_TIMEOUT);
 

@@ -7,6 +7,7 @@ import dev.belay.model.spec.KernelBoot;
 import dev.belay.os.Await;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
+import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
@@ -82,11 +83,31 @@ final class BareColo implements AutoCloseable, QmpListener {
             """
                     .formatted(CHECKPOINT_INTERVAL_MILLIS);
 
+    /** How checkpoints send a changed page. */
+    enum Encoding {
+        WHOLE_PAGES("", ""),
+        DELTAS(
+                "",
+                "migrate_set_capability xbzrle on\nmigrate_set_parameter xbzrle-cache-size 128M\n"),
+        ZSTD(
+                "migrate_set_capability multifd on\nmigrate_set_parameter multifd-compression zstd\n",
+                "");
+
+        private final String commandsForBoth;
+        private final String commandsForPrimary;
+
+        Encoding(String commandsForBoth, String commandsForPrimary) {
+            this.commandsForBoth = commandsForBoth;
+            this.commandsForPrimary = commandsForPrimary;
+        }
+    }
+
     private final Path dir = Files.createTempDirectory("colo");
     private final List<Process> qemus = new ArrayList<>();
     private final int memoryMib;
     private final KernelBoot boot;
     private final QmpClient primary;
+    private String secondaryAddress = HOST_ADDRESS;
     private long checkpointStartNanos;
     private long checkpointCount;
 
@@ -119,7 +140,16 @@ final class BareColo implements AutoCloseable, QmpListener {
             image.ifPresentOrElse(
                     from -> runProgram("cp", from.toString(), file("a.raw")),
                     () -> runProgram("truncate", "-s", "64M", file("a.raw")));
-            primary = startQemu("a", QUORUM_OPTION + "local");
+            // The library does nothing unless deltas are enabled, and keeps them from corrupting
+            // memory.
+            var deltaRepair =
+                    Path.of(System.getenv("BELAY_LEASH"))
+                            .resolveSibling(LockstepRepair.DELTAS.baseName() + ".so");
+            primary =
+                    startQemu(
+                            "a",
+                            List.of("env", "LD_PRELOAD=" + deltaRepair),
+                            QUORUM_OPTION + "local");
             runProgram("ip", "link", "set", "colo-a", "up", "master", BRIDGE);
         } catch (IOException | RuntimeException e) {
             close();
@@ -132,15 +162,16 @@ final class BareColo implements AutoCloseable, QmpListener {
      *
      * @param name "a" for the primary, or "b" for the secondary
      */
-    private QmpClient startQemu(String name, String options) throws IOException {
-        var command =
-                new ArrayList<>(
-                        List.of(
-                                System.getenv("BELAY_QEMU"),
-                                "-accel",
-                                System.getenv().getOrDefault("BELAY_ACCEL", "tcg"),
-                                "-m",
-                                Integer.toString(memoryMib)));
+    private QmpClient startQemu(String name, List<String> commandPrefix, String options)
+            throws IOException {
+        var command = new ArrayList<>(commandPrefix);
+        command.addAll(
+                List.of(
+                        System.getenv("BELAY_QEMU"),
+                        "-accel",
+                        System.getenv().getOrDefault("BELAY_ACCEL", "tcg"),
+                        "-m",
+                        Integer.toString(memoryMib)));
         command.addAll(
                 List.of(
                         "-kernel",
@@ -151,7 +182,8 @@ final class BareColo implements AutoCloseable, QmpListener {
                         boot.commandLine()));
         command.addAll(
                 List.of(
-                        (MACHINE_OPTIONS.formatted(name) + options.replace("HOST", HOST_ADDRESS))
+                        (MACHINE_OPTIONS.formatted(name)
+                                        + options.replace("HOST", secondaryAddress))
                                 .split("\\s+")));
         qemus.add(
                 new ProcessBuilder(command)
@@ -167,6 +199,16 @@ final class BareColo implements AutoCloseable, QmpListener {
     }
 
     void enterLockstep() throws IOException {
+        enterLockstep(List.of(), Encoding.WHOLE_PAGES);
+    }
+
+    void enterLockstep(LimitedLink link, Encoding encoding) throws IOException {
+        secondaryAddress = LimitedLink.FAR_ADDRESS;
+        enterLockstep(link.commandPrefix(), encoding);
+    }
+
+    /** The guest is paused for the whole copy, which therefore always ends. */
+    private void enterLockstep(List<String> secondaryPrefix, Encoding encoding) throws IOException {
         runMonitorCommands(primary, "stop");
         runProgram("cp", file("a.raw"), file("b.raw"));
         runProgram("sync", file("b.raw"));
@@ -179,8 +221,10 @@ final class BareColo implements AutoCloseable, QmpListener {
                     file(overlay),
                     Long.toString(Files.size(dir.resolve("a.raw"))));
         }
-        try (var secondary = startQemu("b", SECONDARY_OPTIONS + QUORUM_OPTION + "copy")) {
-            runMonitorCommands(secondary, CAPABILITY_COMMANDS + LISTEN_COMMANDS);
+        try (var secondary =
+                startQemu("b", secondaryPrefix, SECONDARY_OPTIONS + QUORUM_OPTION + "copy")) {
+            runMonitorCommands(
+                    secondary, CAPABILITY_COMMANDS + encoding.commandsForBoth + LISTEN_COMMANDS);
         }
         var remoteDiskOptions =
                 QmpClient.arguments()
@@ -191,12 +235,17 @@ final class BareColo implements AutoCloseable, QmpListener {
                 primary,
                 "blockdev-add",
                 remoteDiskOptions.set(
-                        "file", QemuCommand.nbdNode("nbd", HOST_ADDRESS, 9002, "local")));
+                        "file", QemuCommand.nbdNode("nbd", secondaryAddress, 9002, "local")));
         executeQmp(
                 primary,
                 "x-blockdev-change",
                 QmpClient.arguments().put("parent", "disk").put("node", "remote"));
-        runMonitorCommands(primary, CAPABILITY_COMMANDS + CONNECT_COMMANDS);
+        runMonitorCommands(
+                primary,
+                CAPABILITY_COMMANDS
+                        + encoding.commandsForBoth
+                        + encoding.commandsForPrimary
+                        + CONNECT_COMMANDS);
         LockstepTestbed.await("checkpoints of bare QEMU", () -> checkpointTotals().count() > 3);
     }
 
@@ -243,8 +292,8 @@ final class BareColo implements AutoCloseable, QmpListener {
         // No action is needed, because the next command fails and reports the closed connection.
     }
 
-    private static void runMonitorCommands(QmpClient qemu, String lines) {
-        for (var line : lines.replace("HOST", HOST_ADDRESS).lines().toList()) {
+    private void runMonitorCommands(QmpClient qemu, String lines) {
+        for (var line : lines.replace("HOST", secondaryAddress).lines().toList()) {
             var error =
                     executeQmp(
                                     qemu,

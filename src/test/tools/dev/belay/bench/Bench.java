@@ -17,6 +17,7 @@ import picocli.CommandLine.Spec;
             FailoverBench.class,
             AgeBench.class,
             LeakBench.class,
+            BusyBench.class,
             CostBench.class,
             DiskBench.class,
             ImportBench.class,

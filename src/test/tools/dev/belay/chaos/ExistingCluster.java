@@ -22,7 +22,8 @@ final class ExistingCluster implements TargetCluster {
                     FaultKind.VM_FORCED_STOP,
                     FaultKind.VM_SHUTDOWN,
                     FaultKind.LEVEL_CHANGE,
-                    FaultKind.SWITCHOVER);
+                    FaultKind.SWITCHOVER,
+                    FaultKind.MIGRATION);
 
     /**
      * The VMs and servers that the user allows the test to disrupt.

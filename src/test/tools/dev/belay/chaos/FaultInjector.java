@@ -95,6 +95,9 @@ final class FaultInjector {
             case SWITCHOVER ->
                     InjectionFailedException.attemptWithUndo(
                             () -> cluster.post("/api/v1/vms/" + vm + "/switchover"), () -> {});
+            case MIGRATION ->
+                    InjectionFailedException.attemptWithUndo(
+                            () -> cluster.post("/api/v1/vms/" + vm + "/move"), () -> {});
             case SNAPSHOT ->
                     InjectionFailedException.attemptWithUndo(
                             () -> diskActions.orElseThrow().snapshot(vm), () -> {});

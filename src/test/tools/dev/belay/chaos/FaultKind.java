@@ -45,6 +45,7 @@ enum FaultKind {
     /** Changes the VM's protection level. */
     LEVEL_CHANGE("protected", Target.GUEST, 1, 10),
     SWITCHOVER("switched-over", Target.GUEST, 1, 1),
+    MIGRATION("moved", Target.GUEST, 1, 1),
     MAINTENANCE("maintained", Target.VM_HOST, 5, 15),
     SNAPSHOT("snapshot", Target.GUEST, 1, 1),
     /** Takes a snapshot, lets the guest write, and reverts to the snapshot. */

@@ -440,6 +440,7 @@ final class LabCluster implements TargetCluster {
                     VM_SHUTDOWN,
                     LEVEL_CHANGE,
                     SWITCHOVER,
+                    MIGRATION,
                     MAINTENANCE,
                     SNAPSHOT,
                     REVERT,

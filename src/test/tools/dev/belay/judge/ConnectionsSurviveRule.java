@@ -26,6 +26,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
                     "relay-killed",
                     "disk-slow",
                     "wire-congested",
+                    "moved",
                     "maintained",
                     "update",
                     "remove",

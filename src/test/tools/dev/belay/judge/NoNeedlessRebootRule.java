@@ -24,6 +24,7 @@ final class NoNeedlessRebootRule implements HistoryRule {
     private static final List<String> MIGRATION_CAUSES =
             List.of(
                     "switched-over",
+                    "moved",
                     "maintained",
                     "rebooted",
                     "remove",

@@ -29,14 +29,25 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
 
     /** Creates the VM with a mirrored disk, and waits until all its services respond. */
     public static DebianGuest create(Lab lab, String name, LabOptions.ProgressListener progress) {
+        return create(lab, name, 1, MEMORY_MIB, progress);
+    }
+
+    public static DebianGuest create(
+            Lab lab, String name, int cpus, int memoryMib, LabOptions.ProgressListener progress) {
         var imageDirectory = findImageDirectory();
-        var vm = lab.createVm(name, address -> spec(name, address, imageDirectory));
+        var vm =
+                lab.createVm(
+                        name,
+                        address ->
+                                spec(name, address, imageDirectory)
+                                        .put("cpus", cpus)
+                                        .put("memoryMiB", memoryMib));
         var guest = new DebianGuest(name, vm.address(), imageDirectory);
         guest.awaitServices(progress);
         return guest;
     }
 
-    private static Path findImageDirectory() {
+    public static Path findImageDirectory() {
         var directory = System.getenv(IMAGE_DIRECTORY_ENV_VAR);
         if (directory == null || directory.isBlank()) {
             throw new LabException(
@@ -48,7 +59,7 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
 
     private static ObjectNode spec(String name, String address, Path imageDirectory) {
         var spec = JsonNodeFactory.instance.objectNode();
-        spec.put("name", name).put("level", "restart").put("cpus", 1).put("memoryMiB", MEMORY_MIB);
+        spec.put("name", name).put("level", "restart");
         spec.put("guestAgent", true);
         var boot = new DebianGuest(name, address, imageDirectory).kernelBoot();
         spec.put("kernel", boot.kernel())
