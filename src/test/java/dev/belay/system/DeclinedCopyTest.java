@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class DeclinedCopyTest {
     private static final String VM = "busy";
     private static final String RATES =
-            "the guest writes \\d+ MB/s of memory, and the link carries [\\d.]+ MB/s";
+            "the guest wrote \\d+ MB/s of memory, and the link carried [\\d.]+ MB/s";
 
     @RegisterExtension
     static final LabExtension LAB =

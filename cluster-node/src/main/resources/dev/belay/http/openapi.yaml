@@ -3069,11 +3069,13 @@ components:
     Transfer:
       type: object
       nullable: true
-      required: [bytes, totalBytes, waitingFor]
+      required: [bytes, totalBytes, waitingFor, throttlePercent, fallsBehind]
       properties:
         bytes: {type: integer, format: int64, description: 'Each step, such as hashing a disk or copying the memory, counts from zero'}
-        totalBytes: {type: integer, format: int64, description: 0 while it is unknown}
+        totalBytes: {type: integer, format: int64, description: '0 while it is unknown. For a memory copy, an estimate that includes the pages to be sent again'}
         waitingFor: {type: string, nullable: true, description: 'The jobs behind which the copy is queued, or null'}
+        throttlePercent: {type: integer, format: int32, description: The share of its CPU time that the guest is losing to a memory copy}
+        fallsBehind: {type: boolean, description: Whether a memory copy is not expected to finish}
     Progress:
       type: object
       nullable: true

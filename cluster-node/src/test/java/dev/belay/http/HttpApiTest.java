@@ -232,7 +232,7 @@ class HttpApiTest {
                 new ProgressEstimates(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
-        assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "protected");
+        assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "lockstep");
 
         node.cluster.vmTransfers = Map.of(WEB, TransferProgress.of(20L << 30, 8L << 40));
         vm = node.get("/api/v1/vms").body().path(0);

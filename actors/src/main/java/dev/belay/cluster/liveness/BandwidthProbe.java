@@ -29,6 +29,7 @@ final class BandwidthProbe {
     /** Bursts stop growing at this duration, so that they barely delay guests on a slow link. */
     private static final double LONG_BURST_SECONDS = 0.03;
 
+    private static final double SUSTAINED_SECONDS = 0.3;
     private static final int TIMED_BURSTS = 6;
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
@@ -37,14 +38,36 @@ final class BandwidthProbe {
     /** Returns bytes per second. Throws if the peer's release does not support the request. */
     static long measure(String host, int port, long sufficient) throws IOException {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(host, port), (int) TIMEOUT.toMillis());
-            socket.setTcpNoDelay(true);
-            socket.setSoTimeout((int) TIMEOUT.toMillis());
-            socket.getOutputStream().write((REQUEST + "\n").getBytes(LivenessPort.ASCII));
-            if (!REQUEST.equals(LivenessPort.readLine(LivenessPort.reader(socket)))) {
-                throw new IOException("the peer refused the request");
-            }
+            connect(socket, host, port);
             return fastestRate(socket, sufficient);
+        }
+    }
+
+    /** Like {@link #measure}, but returns the mean rate of bursts that follow each other. */
+    static long measureSustained(String host, int port) throws IOException {
+        try (var socket = new Socket()) {
+            connect(socket, host, port);
+            int size = MIN_BURST_BYTES;
+            while (secondsToSend(socket, size) < LONG_BURST_SECONDS && size < MAX_BURST_BYTES) {
+                size *= 2;
+            }
+            long bytes = 0;
+            double seconds = 0;
+            while (seconds < SUSTAINED_SECONDS) {
+                seconds += secondsToSend(socket, size);
+                bytes += size;
+            }
+            return (long) (bytes / seconds);
+        }
+    }
+
+    private static void connect(Socket socket, String host, int port) throws IOException {
+        socket.connect(new InetSocketAddress(host, port), (int) TIMEOUT.toMillis());
+        socket.setTcpNoDelay(true);
+        socket.setSoTimeout((int) TIMEOUT.toMillis());
+        socket.getOutputStream().write((REQUEST + "\n").getBytes(LivenessPort.ASCII));
+        if (!REQUEST.equals(LivenessPort.readLine(LivenessPort.reader(socket)))) {
+            throw new IOException("the peer refused the request");
         }
     }
 

@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Measures the network path to another node. Both methods block, and return empty if the node
- * cannot be measured, for example while its process restarts.
+ * Measures the network path to another node. All methods block, and return empty if the node cannot
+ * be measured, for example while its process restarts.
  */
 public interface LinkMeter {
     /** For a hypervisor outside a cluster. */
@@ -31,6 +31,11 @@ public interface LinkMeter {
     /** Returns the bytes per second that can be sent. Stops measuring at a sufficient result. */
     Optional<Long> bandwidth(String host, long sufficient);
 
+    /** Fills the link for a moment, because a traffic shaper lets short bursts pass faster. */
+    default Optional<Long> sustainedBandwidth(String host) {
+        return Optional.empty();
+    }
+
     /** Returns a meter that connects to each node's {@link LivenessPort}. */
     static LinkMeter onPort(int livenessPort) {
         return new LinkMeter() {
@@ -49,6 +54,15 @@ public interface LinkMeter {
             public Optional<Long> bandwidth(String host, long sufficient) {
                 try {
                     return Optional.of(BandwidthProbe.measure(host, livenessPort, sufficient));
+                } catch (IOException _) {
+                    return Optional.empty();
+                }
+            }
+
+            @Override
+            public Optional<Long> sustainedBandwidth(String host) {
+                try {
+                    return Optional.of(BandwidthProbe.measureSustained(host, livenessPort));
                 } catch (IOException _) {
                     return Optional.empty();
                 }

@@ -1,6 +1,7 @@
 package dev.belay.decision.cluster;
 
 import dev.belay.model.ByteProgress;
+import dev.belay.model.Since;
 import java.util.Optional;
 
 /**
@@ -9,14 +10,21 @@ import java.util.Optional;
  *
  * @param totalBytes 0 while the size is unknown
  * @param waitingFor the jobs that are ahead of the transfer in the queue
+ * @param throttlePercent the share of its CPU time that the guest is losing to a memory copy
+ * @param fallsBehind whether a memory copy is not expected to finish
  */
-public record TransferProgress(long bytes, long totalBytes, Optional<String> waitingFor) {
+public record TransferProgress(
+        long bytes,
+        long totalBytes,
+        Optional<String> waitingFor,
+        @Since(5) int throttlePercent,
+        @Since(5) boolean fallsBehind) {
     public static TransferProgress of(long bytes, long totalBytes) {
-        return new TransferProgress(bytes, totalBytes, Optional.empty());
+        return new TransferProgress(bytes, totalBytes, Optional.empty(), 0, false);
     }
 
     public static TransferProgress queued(String waitingFor) {
-        return new TransferProgress(0, 0, Optional.of(waitingFor));
+        return new TransferProgress(0, 0, Optional.of(waitingFor), 0, false);
     }
 
     /**
@@ -26,6 +34,17 @@ public record TransferProgress(long bytes, long totalBytes, Optional<String> wai
     public String messageSuffix() {
         if (waitingFor.isPresent()) {
             return " Queued behind %s.".formatted(waitingFor.get());
+        }
+        return describeAmount()
+                + (throttlePercent > 0
+                        ? " The guest is slowed down by %d%%.".formatted(throttlePercent)
+                        : "");
+    }
+
+    private String describeAmount() {
+        if (fallsBehind) {
+            return " The copy has sent %d MiB, but is not keeping up with the guest, and will be declined if that lasts."
+                    .formatted(bytes >> 20);
         }
         return totalBytes == 0
                 ? ""

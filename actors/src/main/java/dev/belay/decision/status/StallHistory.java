@@ -58,7 +58,7 @@ public record StallHistory(Duration latencyBudget, List<Duration> seconds, boole
                                 "In the last minute, they waited up to %.1f s for a checkpoint, and the VM's latency budget is %d ms. The guest changes memory faster than the link or the servers can replicate it.",
                                 Collections.max(seconds).toMillis() / 1e3,
                                 latencyBudget.toMillis()),
-                        "Use a faster cluster link, raise the VM's latencyBudgetMillis, or leave lockstep: belay vm protect %s --level component"
+                        "Use a faster cluster link. To accept longer stalls, raise latencyBudgetMillis in the VM's specification and reboot it. Or leave lockstep: belay vm protect %s --level component"
                                 .formatted(vm)));
     }
 }

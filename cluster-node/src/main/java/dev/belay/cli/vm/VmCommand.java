@@ -22,8 +22,11 @@ import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /** Implements {@code belay vm}, which creates and manages VMs. */
@@ -68,6 +71,8 @@ public final class VmCommand extends ApiCommand {
             }
         }
     }
+
+    @Spec private CommandSpec commandSpec;
 
     public VmCommand(Environment environment) {
         super(environment);
@@ -372,9 +377,14 @@ public final class VmCommand extends ApiCommand {
                     boolean dryRun,
             @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
+        if (dryRun && level != Level.SYSTEM) {
+            throw new ParameterException(
+                    commandSpec.subcommands().get("protect"),
+                    "Only level system has a forecast. Omit --dry-run, or use --level system.");
+        }
         return connection.run(session -> {
             if (dryRun) {
-                printForecast(session, name, level);
+                printForecast(session, name);
                 return;
             }
             if (level == Level.SYSTEM) {
@@ -391,12 +401,8 @@ public final class VmCommand extends ApiCommand {
         });
     }
 
-    private static void printForecast(Session session, String name, Level level)
-            throws InterruptedException {
-        if (level != Level.SYSTEM) {
-            throw new CliException(
-                    "Only level system has a forecast.", "Omit --dry-run, or use --level system.");
-        }
+    private static void printForecast(Session session, String name) throws InterruptedException {
+
         var response = session.client().get(ApiPaths.vm(name) + "/lockstep-forecast");
         session.printSummary(response, () -> response.body().path("summary").asText());
     }

@@ -42,7 +42,8 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
                     && response.body().hasNonNull("declined")) {
                 throw new CliException(
                         "VM '%s' did not enter lockstep. %s".formatted(vmName, explanation),
-                        "To stop trying: belay vm protect %s --level component".formatted(vmName));
+                        "To stop trying, choose a lower level, for example: belay vm protect %s --level component"
+                                .formatted(vmName));
             }
             firstEpoch = Math.min(firstEpoch, response.body().path("epoch").asLong());
             if (!targetStates.contains("Stopped")) {

@@ -41,7 +41,10 @@ record LockstepForecastResource(ApiContext api) implements Resource {
         if (!(state instanceof VmState.Running running)) {
             throw conflict(
                     state,
-                    "its state is %s instead of Running".formatted(VmExplanation.stateName(state)));
+                    state instanceof VmState.Lockstep
+                            ? "it already runs in lockstep"
+                            : "its state is %s instead of Running"
+                                    .formatted(VmExplanation.stateName(state)));
         }
         if (!api.reader().supports(ClusterFeature.LOCKSTEP_FORECASTS)) {
             throw conflict(state, "some nodes run an older release");

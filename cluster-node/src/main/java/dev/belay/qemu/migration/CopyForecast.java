@@ -65,8 +65,15 @@ public record CopyForecast(double writeRate, double linkRate, int maxThrottle) {
 
     /** Names both rates, for an operator. */
     public String describeRates() {
-        return "the guest writes %s of memory, and the link carries %s"
-                .formatted(megabytesPerSecond(writeRate), megabytesPerSecond(linkRate));
+        return describeRates("the guest writes %s of memory, and the link carries %s");
+    }
+
+    String describePastRates() {
+        return describeRates("the guest wrote %s of memory, and the link carried %s");
+    }
+
+    private String describeRates(String format) {
+        return format.formatted(megabytesPerSecond(writeRate), megabytesPerSecond(linkRate));
     }
 
     public static String megabytesPerSecond(double rate) {

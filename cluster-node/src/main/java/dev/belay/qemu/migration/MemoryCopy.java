@@ -19,7 +19,9 @@ import dev.belay.replica.BusyGuestException;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -40,7 +42,7 @@ public final class MemoryCopy {
     /** A copy that ends sooner is not delayed by a measurement. */
     private static final Duration FIRST_MEASUREMENT = Duration.ofMillis(500);
 
-    private static final Duration MEASUREMENT_INTERVAL = Duration.ofSeconds(30);
+    private static final Duration MAX_MEASUREMENT_INTERVAL = Duration.ofSeconds(30);
 
     /** The receiver walks through all of the guest's memory before it answers. */
     private static final int MIB_PER_SECOND_OF_SWITCHOVER = 4096;
@@ -126,6 +128,7 @@ public final class MemoryCopy {
                                 1L,
                                 "max-cpu-throttle",
                                 1L));
+                progress.reportThrottle(0);
                 progress.reportPercent(100);
                 log.info(
                         "{} sent {} MiB of memory in {} passes, throttled by {}%",
@@ -152,10 +155,10 @@ public final class MemoryCopy {
             CopyConvergence convergence,
             CopyConvergence.Sample sample,
             SyncProgressTracker progress) {
+        progress.reportThrottle(sample.throttle());
         var remaining = convergence.remainingBytes();
         if (remaining.isEmpty()) {
-            // No size and no time is promised for a copy that will probably be declined.
-            progress.recordProgress(sample.sentBytes(), 0, 0);
+            progress.recordFallingBehind(sample.sentBytes(), sample.pageBytes());
             return;
         }
         // A percentage is never taken back, so the worst is assumed until both rates are known.
@@ -235,7 +238,13 @@ public final class MemoryCopy {
         } else if (nextMeasurement.hasPassed() && sample.throttle() == 0) {
             memory.beginMeasuring();
             isMeasuring = true;
-            nextMeasurement = TimeMark.after(MEASUREMENT_INTERVAL);
+            // One sample may catch the guest in a lull, so a young copy takes several.
+            nextMeasurement =
+                    TimeMark.after(
+                            Collections.min(
+                                    List.of(
+                                            sample.time().plus(GuestMemory.SAMPLE_TIME),
+                                            MAX_MEASUREMENT_INTERVAL)));
         }
     }
 
@@ -275,7 +284,7 @@ public final class MemoryCopy {
                         maxThrottle > 0
                                 ? ", even with the guest slowed down by %d%%".formatted(maxThrottle)
                                 : "",
-                        forecast.describeRates());
+                        forecast.describePastRates());
     }
 
     /** Performs the switchover, which may take long only while data is being sent. */

@@ -43,7 +43,7 @@ public record LockstepForecaster(
         var memory = new GuestMemory(replica, new PairQmp(replica.replicaId(), replica::qmp));
         memory.beginMeasuring();
         long linkRate =
-                meter.bandwidth(request.address(), MAX_COPY_RATE)
+                meter.sustainedBandwidth(request.address())
                         .orElseThrow(() -> new IOException(request.server() + " does not respond"));
         var writeRate = memory.writeRate();
         while (writeRate.isEmpty() && Await.sleepMillis(Await.POLL_MILLIS)) {
@@ -104,27 +104,31 @@ public record LockstepForecaster(
     }
 
     private String summary() {
-        return "At present, %s to server %s. %s In lockstep, expect clients to stall for up to %d ms, or longer in a sudden burst of writes.%s"
+        return "At present, %s to server %s. %s"
                 .formatted(
                         copy.describeRates(),
                         request.server(),
-                        describeEntry(),
-                        stallMillis(),
-                        describeSpeed());
+                        entrySeconds()
+                                .map(seconds ->
+                                        describeEntry(seconds) + describeStalls() + describeSpeed())
+                                .orElse(
+                                        "The memory copy will probably not keep up, and be declined."));
     }
 
-    private String describeEntry() {
-        return entrySeconds()
-                .map(seconds ->
-                        "Entering lockstep takes %s %s%s."
-                                .formatted(
-                                        request.diskBytes() > 0 ? "at most" : "about",
-                                        formatTime(seconds),
-                                        throttlePercent() > 0
-                                                ? ", and may slow the guest down by %d%% near the end"
-                                                        .formatted(throttlePercent())
-                                                : ""))
-                .orElse("The memory copy will probably not keep up, and be declined.");
+    private String describeEntry(long seconds) {
+        return "Entering lockstep takes %s %s%s."
+                .formatted(
+                        request.diskBytes() > 0 ? "at most" : "about",
+                        formatTime(seconds),
+                        throttlePercent() > 0
+                                ? ", and may slow the guest down by %d%% near the end"
+                                        .formatted(throttlePercent())
+                                : "");
+    }
+
+    private String describeStalls() {
+        return " In lockstep, expect clients to stall for up to %d ms, or longer in a sudden burst of writes."
+                .formatted(stallMillis());
     }
 
     private String describeSpeed() {

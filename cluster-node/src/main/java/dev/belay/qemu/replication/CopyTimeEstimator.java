@@ -24,6 +24,7 @@ public final class CopyTimeEstimator {
     private volatile Optional<Duration> remainingTime = Optional.empty();
     private volatile TransferProgress progress = TransferProgress.of(0, 0);
 
+    private volatile int throttlePercent;
     private final Consumer<TransferProgress> listener;
 
     public CopyTimeEstimator() {
@@ -42,7 +43,13 @@ public final class CopyTimeEstimator {
      * @param now the time on a monotonic clock
      */
     public synchronized void recordProgress(long copiedBytes, long remainingBytes, Duration now) {
-        report(TransferProgress.of(copiedBytes, copiedBytes + remainingBytes));
+        report(
+                new TransferProgress(
+                        copiedBytes,
+                        copiedBytes + remainingBytes,
+                        Optional.empty(),
+                        throttlePercent,
+                        false));
         if (!samples.isEmpty() && copiedBytes < samples.getLast().copiedBytes()) {
             // A new stage has started. Keep the previous estimate until there are enough samples.
             samples.clear();
@@ -68,6 +75,15 @@ public final class CopyTimeEstimator {
                                                             / bytesInWindow
                                                             * elapsed.toMillis())));
         }
+    }
+
+    void recordFallingBehind(long copiedBytes) {
+        remainingTime = Optional.empty();
+        report(new TransferProgress(copiedBytes, 0, Optional.empty(), throttlePercent, true));
+    }
+
+    void setThrottlePercent(int percent) {
+        throttlePercent = percent;
     }
 
     void reportQueuedBehind(String jobsAhead) {

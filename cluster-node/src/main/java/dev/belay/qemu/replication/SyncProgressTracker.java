@@ -70,6 +70,20 @@ public final class SyncProgressTracker {
                         doneBytes,
                         remainingBytes + laterStageBytes,
                         Duration.ofNanos(System.nanoTime()));
+        requireAdvancing(position);
+    }
+
+    /** Promises no size and no time, for a memory copy that will probably be declined. */
+    public void recordFallingBehind(long position, long doneBytes) {
+        context.estimator().recordFallingBehind(doneBytes);
+        requireAdvancing(position);
+    }
+
+    public void reportThrottle(int percent) {
+        context.estimator().setThrottlePercent(percent);
+    }
+
+    private void requireAdvancing(long position) {
         if (!isAdvancing(position)) {
             throw new HypervisorException(
                     "the copy made no progress for " + stallTimeout.toSeconds() + " s", true);

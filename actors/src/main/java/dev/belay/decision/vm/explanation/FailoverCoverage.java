@@ -154,7 +154,9 @@ final class FailoverCoverage {
                         || !ServerEligibility.refusalsReportedByServers(refusals).isEmpty();
         if (vm.pairingAttempts().failures() > 0 && wasSyncAttempted) {
             return refusals.isEmpty()
-                    ? "Replication restarts after a delay. To see why it ended, run belay events."
+                    ? vm.pairingAttempts().failures() == 1
+                            ? "Replication restarts in a moment."
+                            : "Replication restarts after a delay. To see why it ended, run belay events."
                     : "The last sync attempt failed (%s). Retrying after a delay."
                             .formatted(joinRefusals(refusals));
         }

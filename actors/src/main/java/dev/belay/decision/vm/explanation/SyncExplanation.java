@@ -28,6 +28,10 @@ public final class SyncExplanation {
             return "Running on server %s. Server %s has its disks, and is confirming its role as the mirror."
                     .formatted(source, target);
         }
+        if (state.stage() == SyncStage.LOCKSTEP) {
+            return "Running on server %s. Server %s has its memory, and is entering lockstep."
+                    .formatted(source, target);
+        }
         var work =
                 state.purpose() != PairPurpose.MIGRATION
                         ? "Running on server %s. Server %s is %s: "
@@ -56,9 +60,11 @@ public final class SyncExplanation {
         if (state.isAt(MirrorStep.COPY)) {
             return "its memory is copied next";
         }
-        return state.purpose() == PairPurpose.MIGRATION
-                ? "the migration completes"
-                : "the VM is protected";
+        return switch (state.purpose()) {
+            case MIGRATION -> "the migration completes";
+            case LOCKSTEP -> "the VM runs in lockstep";
+            case MIRROR -> "the VM is protected";
+        };
     }
 
     private static String describeSyncStage(SyncStage stage) {

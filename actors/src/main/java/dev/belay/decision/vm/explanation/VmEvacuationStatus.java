@@ -212,10 +212,21 @@ public record VmEvacuationStatus(
 
     private static VmEvacuationStatus blockedWithRestartHint(
             Vm vm, ReplicaId replicaId, ClusterView view) {
+        var retry =
+                vm.pairingAttempts()
+                        .declinedCopy()
+                        .map(_ ->
+                                " Belay tries again every %d minutes, or now with 'belay vm move %s'."
+                                        .formatted(
+                                                PairEligibility.DELAY_AFTER_DECLINED_COPY
+                                                        .toMinutes(),
+                                                replicaId.vm()))
+                        .orElse("");
         return blocked(
                 replicaId.vm(),
-                "%s. Stop the VM, or restart it on another server: belay server maintenance %s --restart-vms"
-                        .formatted(migrationObstacle(vm, replicaId, view), replicaId.server()));
+                "%s.%s Stop the VM, or restart it on another server: belay server maintenance %s --restart-vms"
+                        .formatted(
+                                migrationObstacle(vm, replicaId, view), retry, replicaId.server()));
     }
 
     private static String migrationObstacle(Vm vm, ReplicaId replicaId, ClusterView view) {

@@ -104,16 +104,13 @@ public final class VmExplanation {
                             ? Protection.DEGRADED
                             : Protection.PROTECTED;
             case Pairing _, GoingSolo _ -> Protection.DEGRADED;
-            case Syncing _ -> Protection.SYNCING;
+            case Syncing s ->
+                    isMigratingWithMirror(s) && canFailOver(s, s.primary(), view)
+                            ? Protection.PROTECTED
+                            : Protection.SYNCING;
             case Running running when running.vm().diskLender().isPresent() -> Protection.DEGRADED;
             case Running running ->
-                    !isStatusStale(running, view)
-                                    && FailoverCoverage.hasFailoverTarget(
-                                            running, running.replicaId(), view)
-                                    && view.disarmPeriod().isEmpty()
-                                    && LateWrites.hazard(running.vm()).isEmpty()
-                                    && !FailoverCoverage.wouldLoseQuorumWithout(
-                                            running.replicaId(), view)
+                    canFailOver(running, running.replicaId(), view)
                             ? Protection.PROTECTED
                             : Protection.DEGRADED;
             case Absent _,
@@ -126,6 +123,21 @@ public final class VmExplanation {
                     BackingOff _ ->
                     Protection.UNPROTECTED;
         };
+    }
+
+    private static boolean isMigratingWithMirror(Syncing state) {
+        return state.purpose() == PairPurpose.MIGRATION
+                && state.keepsMirror()
+                && state.vm().diskLender().isEmpty()
+                && !state.vm().needsLockstep();
+    }
+
+    private static boolean canFailOver(Present state, ReplicaId replicaId, ClusterView view) {
+        return !isStatusStale(state, view)
+                && FailoverCoverage.hasFailoverTarget(state, replicaId, view)
+                && view.disarmPeriod().isEmpty()
+                && LateWrites.hazard(state.vm()).isEmpty()
+                && !FailoverCoverage.wouldLoseQuorumWithout(replicaId, view);
     }
 
     /**

@@ -146,7 +146,10 @@ final class SecondServerSearch {
 
     /** The first delays are short, because the VM is unprotected while it has no second copy. */
     private static Duration retryDelay(Vm vm) {
-        if (vm.pairingAttempts().declinedCopy().isPresent()) {
+        if (vm.pairingAttempts()
+                .declinedCopy()
+                .filter(PlacementRefusal::reportedByServer)
+                .isPresent()) {
             // A VM on borrowed disks has no mirror until it has migrated.
             return vm.diskLender().isPresent()
                     ? Duration.ofMinutes(1)

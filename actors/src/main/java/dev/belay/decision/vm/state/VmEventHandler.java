@@ -151,7 +151,7 @@ public final class VmEventHandler {
                             state,
                             to.isPresent()
                                     ? vm.withMigrationTarget(to).withPairingAttempts(0, List.of())
-                                    : vm.withMigrationTarget(to));
+                                    : withoutDelayAfterDecline(vm.withMigrationTarget(to)));
             case VmEvent.LevelChanged(_, var level)
                     when state instanceof Running
                             && vm.pairingAttempts().declinedCopy().isPresent() ->
@@ -463,6 +463,26 @@ public final class VmEventHandler {
         return vm.pairingAttempts().declinedCopy().isPresent()
                 ? vm.withPairingAttempts(0, List.of())
                 : vm;
+    }
+
+    /**
+     * A declined request is over once it is canceled, and must not delay a later evacuation. Its
+     * reason is only shown, until the failure count is reset.
+     */
+    private static Vm withoutDelayAfterDecline(Vm vm) {
+        return vm.pairingAttempts()
+                .declinedCopy()
+                .filter(_ -> !vm.needsLockstep())
+                .map(declined ->
+                        vm.withPairingAttempts(
+                                1,
+                                List.of(
+                                        new PlacementRefusal(
+                                                declined.server(),
+                                                declined.reason(),
+                                                false,
+                                                declined.kind()))))
+                .orElse(vm);
     }
 
     /** Another attempt would only slow down a busy guest again, so one uses up all of them. */

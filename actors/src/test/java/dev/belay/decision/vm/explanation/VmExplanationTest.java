@@ -158,7 +158,7 @@ class VmExplanationTest {
                                         pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 7),
                                 view))
                 .contains("7%. " + expectedText)
-                .endsWith(" until the VM is protected.");
+                .endsWith(" until the VM runs in lockstep.");
         assertThat(
                         VmExplanation.of(
                                 new VmState.Syncing(

@@ -28,7 +28,7 @@ class MirrorConversionTest {
             new VmDecisionContext(NOW, "alpha", Samples.BOTH_SERVERS_UP.view(), List.of(), true);
     private static final VmInput RAISE = new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
     private static final String RATES =
-            "the guest writes 300 MB/s of memory, and the link carries 12 MB/s";
+            "the guest wrote 300 MB/s of memory, and the link carried 12 MB/s";
 
     private VmState state =
             new VmState.Running(
@@ -39,7 +39,11 @@ class MirrorConversionTest {
                     ALPHA_REPLICA);
 
     private void apply(VmInput input) {
-        if (VmStateMachine.decide(state, CONTEXT, input)
+        apply(CONTEXT, input);
+    }
+
+    private void apply(VmDecisionContext context, VmInput input) {
+        if (VmStateMachine.decide(state, context, input)
                 instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
             state = Samples.applyEvents(state, accepted.events());
         }
@@ -120,5 +124,34 @@ class MirrorConversionTest {
 
         assertThat(DiskJobConflicts.jobRejectionReason((VmState.Present) state, CONTEXT.view()))
                 .isEmpty();
+    }
+
+    @Test
+    void declinedRequestDoesNotDelayALaterEvacuation() {
+        apply(new VmInput.Migrate(BETA));
+        apply(new VmInput.Tick());
+        declineCopy();
+
+        apply(
+                new VmDecisionContext(
+                        NOW, "alpha", Samples.EVACUATING_ALPHA.view(), List.of(), true),
+                new VmInput.Tick());
+
+        assertThat(explanation()).contains("Live-migrating to server beta");
+    }
+
+    @Test
+    void migratingVmIsProtectedByItsMirrorButOneThatAwaitsLockstepIsNot() {
+        var running = state;
+        apply(new VmInput.Migrate(BETA));
+        apply(new VmInput.Tick());
+        assertThat(state).isInstanceOf(VmState.Syncing.class);
+        assertThat(VmExplanation.protection(state, CONTEXT.view()))
+                .isEqualTo(VmExplanation.Protection.PROTECTED);
+
+        state = running;
+        apply(RAISE);
+        assertThat(VmExplanation.protection(state, CONTEXT.view()))
+                .isEqualTo(VmExplanation.Protection.SYNCING);
     }
 }
