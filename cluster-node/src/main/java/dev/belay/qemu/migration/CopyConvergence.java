@@ -79,8 +79,16 @@ final class CopyConvergence {
         }
         if (sample.pass() > latest.pass()) {
             onPassBegan(sample);
+        } else if (isBetweenPasses(sample)) {
+            // QEMU has collected the next pass's pages, and has not counted that pass yet.
+            return;
         }
         latest = sample;
+    }
+
+    private boolean isBetweenPasses(Sample sample) {
+        return sample.pendingBytes() > latest.pendingBytes()
+                && latest.pageBytes() > passStart.pageBytes();
     }
 
     private void onPassBegan(Sample sample) {

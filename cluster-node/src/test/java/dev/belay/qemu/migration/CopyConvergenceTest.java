@@ -62,4 +62,19 @@ class CopyConvergenceTest {
         assertThat(convergence.isHopeless()).isFalse();
         assertThat(convergence.throttleIncrement()).isEqualTo(99);
     }
+
+    @Test
+    void pagesOfAPassThatIsNotCountedYetDoNotInflateTheEstimate() {
+        var convergence = new CopyConvergence(MEMORY, 99);
+        convergence.onWriteRateMeasured(3 * LINK_RATE);
+        sendPass(convergence, MEMORY, 0);
+        sendPass(convergence, MEMORY, 0);
+        var before = convergence.remainingBytes();
+
+        convergence.record(
+                new CopyConvergence.Sample(
+                        Duration.ofSeconds(sent / LINK_RATE), pass, sent, sent, MEMORY, 0));
+
+        assertThat(convergence.remainingBytes()).isEqualTo(before);
+    }
 }
