@@ -84,6 +84,8 @@ class ClusterRecoveryTest {
             assertThat(lab.serversRunning(vm)).containsExactly("alpha");
         });
         assertThat(get("/backups")).contains("mir");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> get("/concerns").contains("Backups are paused"));
         assertThat(get("/servers")).doesNotContain("bravo");
         assertThat(get("/events?from=1&max=1000"))
                 .contains("MirrorReached")

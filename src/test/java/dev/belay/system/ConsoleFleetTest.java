@@ -147,8 +147,7 @@ class ConsoleFleetTest {
         browser.submitDialogAndAwaitClose("Power off");
         browser.awaitText("h1", "is stopped");
         browser.openAndSubmitDialog("Rename", "to", "erp");
-        browser.awaitText("dialog", "copies the disks to the second server");
-        browser.click("Close");
+
         browser.awaitText("h1", "erp is stopped");
         browser.awaitText("dl", "2 CPUs");
         browser.click("Activity");

@@ -176,7 +176,7 @@ class RestoreTest {
                         "clone web stolen --from %s")) {
             assertThatThrownBy(() -> runVmCommand(command.formatted(backup)))
                     .hasMessageContaining(secret + "', which is not in its chain")
-                    .hasMessageNotContaining("Powering off");
+                    .hasMessageNotContaining("Replaced web");
         }
         assertThat(cluster.epoch("web")).isEqualTo(epoch);
         assertThat(LAB.lab().get("/api/v1/vms/stolen")).isEmpty();
@@ -217,7 +217,7 @@ class RestoreTest {
                 manifest, original.replaceFirst("(restoredBytes\\D+\\d+)", "$1" + "0".repeat(9)));
         assertThatThrownBy(() -> runVmCommand("restore --replace " + backup))
                 .hasMessageContaining("The backup needs")
-                .hasMessageNotContaining("Powering off");
+                .hasMessageNotContaining("Replaced web");
         Files.writeString(manifest, original);
     }
 
@@ -238,7 +238,7 @@ class RestoreTest {
         Files.write(legacyBackup.resolve("data.qcow2"), image);
         assertThatThrownBy(() -> runVmCommand("restore --replace " + legacyBackup))
                 .hasMessageContaining("cannot be read")
-                .hasMessageNotContaining("Powering off");
+                .hasMessageNotContaining("Replaced web");
         Script.run("rm", "-r", legacyBackup.toString());
     }
 }

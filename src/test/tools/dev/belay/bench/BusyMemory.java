@@ -26,9 +26,9 @@ record BusyMemory(
     private static final double SMALL_CHANGES_SLOWDOWN_TARGET = 1 / 0.7;
     private static final double WHOLE_PAGES_SLOWDOWN_TARGET = 1 / 0.4;
     private static final double CONCERN_TARGET_SECONDS = 30;
-    
-/** Long enough for the cache of page deltas to fill. */
-private static final Duration SETTLE_TIME = Duration.ofSeconds(15);
+
+    /** Long enough for the cache of page deltas to fill. */
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(15);
 
     private static final Duration BURST_TIME = Duration.ofSeconds(2);
 

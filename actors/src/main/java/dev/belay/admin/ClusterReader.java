@@ -7,10 +7,14 @@ import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.state.OutdatedCopies;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -20,6 +24,18 @@ import java.util.Optional;
 public interface ClusterReader {
     /** Returns all VMs, sorted by name. */
     List<VmState.Present> vms();
+
+    /** Returns the state of every name that a VM has ever had. */
+    Map<VmName, VmState> statesByName();
+
+    /** Returns the renames that have deleted a VM and not created it again, by the old name. */
+    Map<VmName, VmEvent.VmRenamed> unfinishedRenames();
+
+    /** Returns the VM as it was before its last revert, which an undo would return to. */
+    Optional<Vm> vmBeforeRevert(VmName vm);
+
+    /** Returns the disks of a VM that reverts have replaced by ones in other places. */
+    List<DiskSpec> replacedDisks(VmName vm);
 
     OutdatedCopies outdatedCopies(VmName vm);
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
+import dev.belay.decision.backup.JobGap;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -13,10 +14,12 @@ import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -42,10 +45,13 @@ public final class BackupHistory {
      */
     private static final int MAX_RECORDED_BACKUPS = 500;
 
+    private static final int MAX_EARLIER_IDS = 200;
+
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
     private final BackupOwners owners = new BackupOwners();
     private final BackupJobHistory jobs = new BackupJobHistory();
+    private final JobMembers jobMembers = new JobMembers(owners);
     private final Map<VmName, List<String>> restoreSourceImages = new HashMap<>();
     private final RevertHistory reverts = new RevertHistory();
     private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
@@ -67,34 +73,40 @@ public final class BackupHistory {
                 var vmId = deriveUuid(clusterId + " " + idSeed);
                 vmIds.put(vm, vmId);
                 owners.onVmCreated(vmId, created.spec());
-                // Remember the backup that the VM was restored from, so that the retention policy
-                // treats the VM's new backups as part of the same series.
-                var sourceBackup = BackupSources.restoredFrom(created.spec());
-                restoreSourceImages.put(
-                        vm,
-                        created.spec()
-                                .files()
-                                .filter(file ->
-                                        sourceBackup
-                                                .filter(directory ->
-                                                        file.replaceFirst("^/+", "/")
-                                                                .startsWith(directory))
-                                                .isPresent())
-                                .toList());
+                rememberRestoreSource(created.spec());
                 scheduledBackups.remove(vm);
                 reverts.forget(vm);
+                reverts.forgetReplacedDisks(vm);
             }
             case BackupPlanEvent.BackupAttempted(_, var vm, var attempt) ->
                     attempt.directory()
                             .ifPresent(directory -> recordScheduledBackup(vm, directory));
-            case BackupPlanEvent.BackupStored(_, _, var backup) ->
+            case BackupPlanEvent.BackupStored(_, _, var backup, _) ->
                     latestBackupsByTarget
                             .computeIfAbsent(
                                     targetOf(backup.directory()), _ -> new LinkedHashMap<>())
                             .putLast(backup.server(), backup);
-            case BackupJobs.Event event -> jobs.apply(event);
+            case BackupJobs.Event event -> {
+                jobs.apply(event);
+                jobMembers.apply(event);
+            }
             default -> {}
         }
+    }
+
+    /** Lets retention treat the VM's new backups as part of that backup's series. */
+    private void rememberRestoreSource(VmSpec spec) {
+        var sourceBackup =
+                BackupSources.restoredFrom(spec).filter(_ -> owners.mayContinueSeries(spec));
+        restoreSourceImages.put(
+                spec.name(),
+                spec.files()
+                        .filter(file ->
+                                sourceBackup
+                                        .filter(directory ->
+                                                file.replaceFirst("^/+", "/").startsWith(directory))
+                                        .isPresent())
+                        .toList());
     }
 
     /**
@@ -102,12 +114,16 @@ public final class BackupHistory {
      * journal entry.
      */
     public synchronized void applyVmTransition(VmState before, VmEvent event, VmState after) {
-        jobs.applyVmTransition(before, event.at(), after);
+        jobs.applyVmTransition(before, event, after);
         if (before instanceof VmState.Present previous) {
             var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
             owners.apply(spec, event);
             if (event instanceof VmEvent.VmReverted) {
                 reverts.record(previous.vm(), spec);
+                rememberRestoreSource(spec);
+            } else if (event instanceof VmEvent.RenameCompleted completed) {
+                restoreSourceImages.put(spec.name(), List.of());
+                reverts.followRename(completed.from(), spec.name());
             } else if (event instanceof VmEvent.VmDeleted) {
                 reverts.forget(spec.name());
             }
@@ -124,8 +140,23 @@ public final class BackupHistory {
         return reverts.find(vm);
     }
 
+    /** Returns the disks that reverts have replaced by ones in other places. */
+    public synchronized List<DiskSpec> replacedDisks(VmName vm) {
+        return reverts.replacedDisks(vm);
+    }
+
     public BackupJobHistory jobs() {
         return jobs;
+    }
+
+    /** Returns the existing VMs that a job should back up and does not, and why. */
+    public List<JobGap> gaps(BackupJobs state, Collection<VmState.Present> vms) {
+        return jobMembers.gaps(state, vms);
+    }
+
+    /** Returns the IDs that the VM had before its current one, newest first. */
+    public List<String> earlierIds(VmName vm) {
+        return owners.idsOf(vm).reversed().stream().skip(1).limit(MAX_EARLIER_IDS).toList();
     }
 
     public boolean hasBackup(VmName vm) {
@@ -188,8 +219,10 @@ public final class BackupHistory {
                                                 scheduledBackups.getOrDefault(
                                                         vm, new ArrayDeque<>())),
                                         reverts.find(vm),
-                                        reverts.isRestored(vm))));
+                                        reverts.isRestored(vm),
+                                        reverts.replacedDisks(vm))));
         records.addAll(jobs.all());
+        records.addAll(jobMembers.save());
         records.addAll(owners.save());
         return records;
     }
@@ -213,12 +246,17 @@ public final class BackupHistory {
                                     series.scheduledBackups().isEmpty()
                                             ? null
                                             : new ArrayDeque<>(series.scheduledBackups()));
-                    reverts.restore(series.vm(), series.beforeRevert(), series.isRestored());
+                    reverts.restore(
+                            series.vm(),
+                            series.beforeRevert(),
+                            series.isRestored(),
+                            series.replacedDisks());
                 }
                 default -> {}
             }
         }
         jobs.restore(records);
+        jobMembers.restore(records);
         owners.restore(records);
     }
 

@@ -2,8 +2,8 @@ package dev.belay.cluster;
 
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,22 +29,32 @@ public final class BackupJobHistory {
                             results.job().target().equals(target.name())
                                     ? results.rescheduled(results.job(), at)
                                     : results);
-            case BackupJobs.BackupTargetRemoved _ -> {}
+            case BackupJobs.BackupTargetRemoved _,
+                    BackupJobs.BackupGapsAcknowledged _,
+                    BackupJobs.BackupsPaused _ -> {}
+            case BackupJobs.BackupsResumed(var at) ->
+                    resultsByJob.replaceAll((_, results) -> results.rescheduled(results.job(), at));
         }
     }
 
     /**
      * A VM that is new, has got a job's tag or runs for the first time is due from now on, not
-     * since the job was created.
+     * since the job was created. A rename and a revert keep the results.
      */
-    synchronized void applyVmTransition(VmState before, Instant at, VmState after) {
+    synchronized void applyVmTransition(VmState before, VmEvent event, VmState after) {
         if (after instanceof VmState.Present vm) {
             resultsByJob.replaceAll((_, results) ->
-                    results.job().covers(vm)
-                                    && !(before instanceof VmState.Present previous
-                                            && results.job().covers(previous))
-                            ? results.restartedFor(vm.name(), at)
-                            : results);
+                    switch (event) {
+                        case VmEvent.VmCreated _ -> results.without(vm.name());
+                        case VmEvent.RenameCompleted completed ->
+                                results.renamed(completed.from(), vm.name());
+                        default ->
+                                results.job().covers(vm)
+                                                && !(before instanceof VmState.Present previous
+                                                        && results.job().covers(previous))
+                                        ? results.dueFrom(vm.name(), event.at())
+                                        : results;
+                    });
         }
     }
 

@@ -10,13 +10,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The VM identity to which backups and snapshots belong. An identity can outlive a deleted VM. A
- * new VM of the same name inherits it only if the new VM is restored from the old VM's backup,
- * reuses the old disks, or is the same libvirt domain.
+ * The VM identity to which backups and snapshots belong. An identity can outlive a deleted VM or a
+ * name; see {@link BackupOwners}.
  *
  * @param vmIds the IDs of all VMs that have had this identity, oldest first
  * @param targetDirectories the directories in which the VM's backups were stored
- * @param diskNamesByBackup the disk names in each backup, keyed by the backup's directory name
+ * @param diskNamesByBackup the disk names in each backup, keyed by the backup's directory name,
+ *     oldest first
  */
 public record BackupOwner(
         VmSpec spec,

@@ -1,5 +1,7 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
@@ -13,21 +15,25 @@ import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * Derives from the journal which VM owns which backups and snapshots. One {@link BackupOwner} can
- * span several VMs of the same name: a new VM keeps its predecessor's backups if it was restored
- * from one of them, inherited the predecessor's disks, or is the same libvirt domain. This class is
- * thread-safe.
+ * span several VMs, of which at most one exists: a new VM continues its predecessor if it was
+ * renamed from it, was restored from its backup under the same name, inherited its disks, or is the
+ * same libvirt domain. This class is thread-safe.
  */
 public final class BackupOwners {
     /** For each name, all VMs that have ever used it, oldest first. */
@@ -51,13 +57,20 @@ public final class BackupOwners {
         VmRecord(String id, VmSpec spec) {
             this.id = id;
             this.spec = withoutSecrets(spec);
+            ownerState.vmIds.add(id);
         }
     }
 
     /** The state shared by all VMs that make up one owner. */
     private static final class OwnerState {
         final Set<String> targetDirectories = new TreeSet<>();
-        final Map<String, List<String>> diskNamesByBackup = new HashMap<>();
+
+        /** Oldest first. Only the last one may still exist. */
+        final List<String> vmIds = new ArrayList<>();
+
+        /** In the order of the cluster log, which no clock affects. */
+        final SequencedMap<String, List<String>> diskNamesByBackup = new LinkedHashMap<>();
+
         List<SnapshotRecord> snapshots = List.of();
         List<BackupDamage> damage = List.of();
 
@@ -67,20 +80,61 @@ public final class BackupOwners {
 
     synchronized void onVmCreated(String id, VmSpec spec) {
         var vm = new VmRecord(id, spec);
-        var restoredBackupName = BackupSources.restoredFrom(spec).map(BackupOwners::baseName);
-        var libvirtUuid = spec.adopted().map(AdoptedDomain::uuid);
-        for (var predecessor : vmsNamed(spec.name())) {
-            if (restoredBackupName
-                            .filter(predecessor.ownerState.diskNamesByBackup::containsKey)
-                            .isPresent()
-                    || (libvirtUuid.isPresent()
-                            && libvirtUuid.equals(
-                                    predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
-                vm.ownerState = predecessor.ownerState;
-            }
-        }
-        byName.computeIfAbsent(spec.name(), _ -> new ArrayList<>()).add(vm);
         byId.put(id, vm);
+        var libvirtUuid = spec.adopted().map(AdoptedDomain::uuid);
+        vmsNamed(spec.name()).reversed().stream()
+                .filter(predecessor ->
+                        isRestoredFrom(predecessor, spec)
+                                || (libvirtUuid.isPresent()
+                                        && libvirtUuid.equals(
+                                                predecessor
+                                                        .spec
+                                                        .adopted()
+                                                        .map(AdoptedDomain::uuid))))
+                .findFirst()
+                .ifPresent(predecessor -> continueOwner(predecessor, vm));
+        byName.computeIfAbsent(spec.name(), _ -> new ArrayList<>()).add(vm);
+    }
+
+    private static boolean isRestoredFrom(VmRecord predecessor, VmSpec spec) {
+        return BackupSources.restoredFrom(spec)
+                .map(BackupOwners::baseName)
+                .filter(predecessor.ownerState.diskNamesByBackup::containsKey)
+                .isPresent();
+    }
+
+    /**
+     * Changes nothing if the predecessor lives on as another VM, or if the VM has backups of its
+     * own. Retention would take those for the oldest ones.
+     */
+    private void continueOwner(VmRecord predecessor, VmRecord vm) {
+        var owner = predecessor.ownerState;
+        var joining = vm.ownerState;
+        if (latestOf(owner).deletion.isEmpty() || !joining.diskNamesByBackup.isEmpty()) {
+            return;
+        }
+        owner.vmIds.addAll(joining.vmIds);
+        owner.snapshots =
+                Stream.concat(owner.snapshots.stream(), joining.snapshots.stream()).toList();
+
+        joining.vmIds.forEach(id -> findVm(id).orElseThrow().ownerState = owner);
+    }
+
+    private VmRecord latestOf(OwnerState owner) {
+        return findVm(owner.vmIds.getLast()).orElseThrow();
+    }
+
+    /**
+     * Returns whether a restored VM may continue the series of its backup, even if the log has no
+     * record of that backup. No VM that once had its name may still exist.
+     */
+    synchronized boolean mayContinueSeries(VmSpec spec) {
+        var vm = vmsNamed(spec.name()).getLast();
+        return isRestoredFrom(vm, spec)
+                || (vm.ownerState.diskNamesByBackup.isEmpty()
+                        && vmsNamed(spec.name()).stream()
+                                .map(other -> latestOf(other.ownerState))
+                                .allMatch(last -> last.equals(vm) || last.deletion.isPresent()));
     }
 
     /**
@@ -91,18 +145,49 @@ public final class BackupOwners {
     synchronized void apply(VmSpec spec, VmEvent event) {
         var vm = vmsNamed(spec.name()).getLast();
         vm.spec = withoutSecrets(spec);
+        Optional<VmRecord> predecessor =
+                switch (event) {
+                    case VmEvent.DisksInherited(_, var disks, var from) when from.isEmpty() ->
+                            findDeleted(spec.name(), disks);
+                    case VmEvent.RenameCompleted(_, var from, var disks, var handover) ->
+                            handover.wasDeleted()
+                                    ? findDeleted(from, disks.orElseThrow())
+                                    : vmsNamed(from).reversed().stream()
+                                            .filter(old -> old.deletion.isPresent())
+                                            .findFirst();
+                    case VmEvent.VmReverted _ ->
+                            vmsNamed(spec.name()).reversed().stream()
+                                    .filter(old -> isRestoredFrom(old, spec))
+                                    .findFirst();
+                    default -> Optional.empty();
+                };
+        if (event instanceof VmEvent.RenameCompleted) {
+            // Its specification may still name a backup, but its creation was no restore.
+            vm.ownerState.vmIds.remove(vm.id);
+            vm.ownerState = new OwnerState();
+            vm.ownerState.vmIds.add(vm.id);
+        }
+        predecessor.ifPresent(old -> continueOwner(old, vm));
         if (event instanceof VmEvent.VmDeleted deleted) {
             vm.deletion = Optional.of(deleted);
-        } else if (event instanceof VmEvent.DisksInherited(_, var disks, var renamedFrom)
-                && renamedFrom.isEmpty()) {
-            vmsNamed(spec.name()).stream()
-                    .filter(predecessor ->
-                            predecessor.deletion.orElse(null)
-                                            instanceof VmEvent.VmDeleted(_, var lastEpoch)
-                                    && !disks.lastEpoch().isAfter(lastEpoch))
-                    .findFirst()
-                    .ifPresent(predecessor -> vm.ownerState = predecessor.ownerState);
         }
+    }
+
+    /** Returns the deleted VM that left the disks. */
+    private Optional<VmRecord> findDeleted(VmName name, OrphanedDisks disks) {
+        // A VM that inherits disks and never runs adds an empty range.
+        var lastUse =
+                disks.epochs().reversed().stream()
+                        .filter(range -> range.upTo().isAfter(range.after()))
+                        .map(DiskHistory.EpochRange::upTo)
+                        .findFirst()
+                        .orElse(disks.lastEpoch());
+        return vmsNamed(name).stream()
+                .filter(vm ->
+                        vm.deletion
+                                .filter(deleted -> !lastUse.isAfter(deleted.lastEpoch()))
+                                .isPresent())
+                .findFirst();
     }
 
     synchronized void apply(BackupPlanEvent event) {
@@ -113,8 +198,9 @@ public final class BackupOwners {
                     latestVm(name)
                             .filter(_ -> attempt.directory().isPresent())
                             .ifPresent(vm -> scheduledVms.put(name, vm));
-            case BackupPlanEvent.BackupStored(var at, var name, var backup) ->
-                    latestVm(name)
+            case BackupPlanEvent.BackupStored(var at, var name, var backup, var vmId) ->
+                    findVm(vmId)
+                            .or(() -> latestVm(name))
                             .ifPresent(vm -> {
                                 addBackup(vm, backup.directory());
                                 vm.ownerState.completionTimes.put(baseName(backup.directory()), at);
@@ -157,10 +243,11 @@ public final class BackupOwners {
     }
 
     /**
-     * Returns the owner for the most recent VM with the given name, even if that VM was deleted.
+     * Returns the owner for the most recent VM with the given name, even if that VM was deleted,
+     * but not if it was renamed.
      */
     public synchronized Optional<BackupOwner> findByName(VmName name) {
-        return latestVm(name).map(this::toOwner);
+        return latestVm(name).map(this::toOwner).filter(owner -> owner.vm().equals(name));
     }
 
     /** Returns whether the attempt has made a backup of the VM that is no longer on record. */
@@ -174,11 +261,19 @@ public final class BackupOwners {
     public synchronized Optional<Instant> lastBackupOf(VmName name) {
         return latestVm(name)
                 .flatMap(vm -> {
-                    var times = new HashMap<>(vm.ownerState.completionTimes);
+                    var names = new LinkedHashSet<>(vm.ownerState.diskNamesByBackup.keySet());
                     vm.ownerState.snapshots.forEach(
-                            snapshot -> times.remove(baseName(snapshot.directory())));
-                    return times.values().stream().max(Comparator.naturalOrder());
+                            snapshot -> names.remove(baseName(snapshot.directory())));
+                    return names.reversed().stream()
+                            .flatMap(backup ->
+                                    Stream.ofNullable(vm.ownerState.completionTimes.get(backup)))
+                            .findFirst();
                 });
+    }
+
+    /** Returns the IDs of the most recent VM with the given name, oldest first. */
+    public synchronized List<String> idsOf(VmName name) {
+        return latestVm(name).map(vm -> List.copyOf(vm.ownerState.vmIds)).orElse(List.of());
     }
 
     public synchronized Optional<BackupOwner> findById(String vmId) {
@@ -211,7 +306,8 @@ public final class BackupOwners {
         for (var vm : byId.values()) {
             vm.ownerState.snapshots.stream()
                     .filter(SnapshotRecord::pending)
-                    .forEach(snapshot -> pending.put(snapshot, vm.spec.name()));
+                    .forEach(
+                            snapshot -> pending.put(snapshot, latestOf(vm.ownerState).spec.name()));
         }
         return pending;
     }
@@ -240,15 +336,14 @@ public final class BackupOwners {
                                     List.copyOf(owner.targetDirectories),
                                     owner.snapshots,
                                     owner.damage));
-                    new TreeMap<>(owner.diskNamesByBackup)
-                            .forEach((backup, disks) ->
-                                    records.add(
-                                            new SavedModel.SavedBackup(
-                                                    number,
-                                                    backup,
-                                                    disks,
-                                                    Optional.ofNullable(
-                                                            owner.completionTimes.get(backup)))));
+                    owner.diskNamesByBackup.forEach((backup, disks) ->
+                            records.add(
+                                    new SavedModel.SavedBackup(
+                                            number,
+                                            backup,
+                                            disks,
+                                            Optional.ofNullable(
+                                                    owner.completionTimes.get(backup)))));
                 }
                 records.add(
                         new SavedModel.SavedOwnedVm(
@@ -256,7 +351,8 @@ public final class BackupOwners {
                                 vm.id,
                                 vm.spec,
                                 vm.deletion,
-                                vm.equals(scheduledVms.get(name))));
+                                vm.equals(scheduledVms.get(name)),
+                                owner.vmIds.indexOf(vm.id)));
             }
         }
         return records;
@@ -272,6 +368,7 @@ public final class BackupOwners {
         byId.clear();
         scheduledVms.clear();
         var owners = new ArrayList<OwnerState>();
+        var positions = new HashMap<String, Integer>();
         for (var record : records) {
             switch (record) {
                 case SavedModel.SavedOwner saved -> {
@@ -289,6 +386,8 @@ public final class BackupOwners {
                     var vm = new VmRecord(saved.id(), saved.spec());
                     vm.ownerState = owners.get(saved.owner());
                     vm.deletion = saved.deletion();
+                    vm.ownerState.vmIds.add(vm.id);
+                    positions.put(vm.id, saved.position());
                     byName.computeIfAbsent(vm.spec.name(), _ -> new ArrayList<>()).add(vm);
                     byId.put(vm.id, vm);
                     if (saved.hasSchedule()) {
@@ -298,20 +397,19 @@ public final class BackupOwners {
                 default -> {}
             }
         }
+        owners.forEach(owner ->
+                owner.vmIds.sort(Comparator.comparingInt(id -> positions.getOrDefault(id, 0))));
     }
 
     private BackupOwner toOwner(VmRecord vm) {
         var ownerState = vm.ownerState;
-        var ownerVms =
-                vmsNamed(vm.spec.name()).stream()
-                        .filter(candidate -> candidate.ownerState.equals(ownerState))
-                        .toList();
+        var latest = latestOf(ownerState);
         return new BackupOwner(
-                ownerVms.getLast().spec,
-                ownerVms.stream().map(candidate -> candidate.id).toList(),
-                ownerVms.getLast().deletion.map(VmEvent.VmDeleted::at),
+                latest.spec,
+                List.copyOf(ownerState.vmIds),
+                latest.deletion.map(VmEvent.VmDeleted::at),
                 List.copyOf(ownerState.targetDirectories),
-                Map.copyOf(ownerState.diskNamesByBackup),
+                Collections.unmodifiableMap(new LinkedHashMap<>(ownerState.diskNamesByBackup)),
                 ownerState.snapshots,
                 ownerState.damage);
     }

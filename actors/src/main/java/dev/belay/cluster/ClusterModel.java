@@ -366,6 +366,10 @@ public final class ClusterModel implements AutoCloseable {
         return projection.outdatedCopies.getOrDefault(vm, OutdatedCopies.NONE);
     }
 
+    public Map<VmName, VmState> statesByName() {
+        return Collections.unmodifiableMap(projection.vms);
+    }
+
     public BackupHistory backupHistory() {
         return projection.backupHistory;
     }

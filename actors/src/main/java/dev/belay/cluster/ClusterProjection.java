@@ -91,6 +91,7 @@ public final class ClusterProjection implements Projection {
                 // VmRenamer relies on this order.
                 renames.apply(name, event);
                 storeVm(name, after);
+                renames.applyCompletion(event);
                 backupHistory.applyVmTransition(before, event, after);
             }
             case ServerEvent event -> {

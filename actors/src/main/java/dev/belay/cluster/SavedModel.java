@@ -9,8 +9,10 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.List;
@@ -48,7 +50,8 @@ public sealed interface SavedModel {
             List<String> restoreSourceImages,
             List<String> scheduledBackups,
             Optional<Vm> beforeRevert,
-            boolean isRestored)
+            boolean isRestored,
+            @Since(5) List<DiskSpec> replacedDisks)
             implements SavedModel {}
 
     /** Owners are numbered from 0, in the order of these records. */
@@ -62,12 +65,21 @@ public sealed interface SavedModel {
             int owner, String name, List<String> diskNames, Optional<Instant> completedAt)
             implements SavedModel {}
 
-    /** One existing or deleted VM. Those with the same name are stored oldest first. */
+    /** The IDs of the VMs that a job has backed up, and of those whose gap was acknowledged. */
+    record SavedJobMembers(String job, List<String> backedUp, List<String> acknowledged)
+            implements SavedModel {}
+
+    /**
+     * One existing or deleted VM. Those with the same name are stored oldest first.
+     *
+     * @param position its place among the VMs of its owner
+     */
     record SavedOwnedVm(
             int owner,
             String id,
             VmSpec spec,
             Optional<VmEvent.VmDeleted> deletion,
-            boolean hasSchedule)
+            boolean hasSchedule,
+            @Since(5) int position)
             implements SavedModel {}
 }

@@ -10,15 +10,30 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class UnfinishedRenames {
     private final Map<VmName, VmEvent.VmRenamed> byOldName = new ConcurrentHashMap<>();
 
+    /** Call this before the VM's new state becomes visible. */
     public void apply(VmName vm, VmEvent event) {
         switch (event) {
             case VmEvent.VmRenamed renamed -> byOldName.put(vm, renamed);
             case VmEvent.VmCreated created -> {
-                byOldName.remove(vm);
-                byOldName.values().removeIf(renamed -> renamed.spec().equals(created.spec()));
+                // Without a handover, the old name still lists the disks.
+                byOldName
+                        .entrySet()
+                        .removeIf(rename ->
+                                rename.getValue().handover().isEmpty()
+                                        && (rename.getKey().equals(vm)
+                                                || rename.getValue()
+                                                        .spec()
+                                                        .equals(created.spec())));
             }
             case VmEvent.DisksInherited inherited -> inherited.from().ifPresent(byOldName::remove);
             default -> {}
+        }
+    }
+
+    /** Call this afterward, so that disks that were handed over always have a visible owner. */
+    public void applyCompletion(VmEvent event) {
+        if (event instanceof VmEvent.RenameCompleted completed) {
+            byOldName.remove(completed.from());
         }
     }
 

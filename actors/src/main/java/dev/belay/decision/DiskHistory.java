@@ -24,9 +24,10 @@ import java.util.Optional;
  * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
  *     if they are missing
  * @param orphanedDisks unused disks that are stored under this VM's name, latest first
- * @param inheritance the disks to take over from a VM with another name. The transfer happens on
- *     the server where this VM first runs
+ * @param inheritance the disks to take over from a VM with another name, if it was renamed before
+ *     cluster version 5. Only the server where this VM first runs moves its copy
  * @param expectedCopy only in messages to a server: what the cluster log knows about its copy
+ * @param formerNames where servers may still store the disks, latest first
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
@@ -35,7 +36,8 @@ public record DiskHistory(
         @WireName("fresh") List<String> newDiskNames,
         @WireName("kept") List<OrphanedDisks> orphanedDisks,
         @WireName("legacy") Optional<Inheritance> inheritance,
-        @Since(5) ExpectedCopy expectedCopy) {
+        @Since(5) ExpectedCopy expectedCopy,
+        @Since(5) List<FormerName> formerNames) {
     /** The history of a new VM whose name was never used before. */
     public static final DiskHistory NONE = new DiskHistory(Epoch.NONE, false);
 
@@ -43,6 +45,9 @@ public record DiskHistory(
 
     /** Entries beyond this limit are dropped from the history, but their files are not deleted. */
     private static final int MAX_ORPHANED_ENTRIES = 20;
+
+    /** Once the VM has run, only outdated copies have former names. */
+    private static final int MAX_NAMES_OF_OUTDATED_COPIES = 20;
 
     /** The epochs from {@code after} (exclusive) to {@code upTo} (inclusive). */
     public record EpochRange(Epoch after, Epoch upTo) {
@@ -70,6 +75,7 @@ public record DiskHistory(
     public DiskHistory {
         inheritedEpochs = List.copyOf(inheritedEpochs);
         newDiskNames = List.copyOf(newDiskNames);
+        formerNames = List.copyOf(formerNames);
         orphanedDisks = orphanedDisks.stream().limit(MAX_ORPHANED_ENTRIES).toList();
     }
 
@@ -87,7 +93,8 @@ public record DiskHistory(
                 newDiskNames,
                 orphanedDisks,
                 inheritance,
-                ExpectedCopy.UNKNOWN);
+                ExpectedCopy.UNKNOWN,
+                List.of());
     }
 
     public DiskHistory(Epoch predecessorEpoch, boolean hasVmRun) {
@@ -96,18 +103,37 @@ public record DiskHistory(
 
     public DiskHistory markedAsHavingRun() {
         return new DiskHistory(
+                        predecessorEpoch,
+                        true,
+                        inheritedEpochs,
+                        List.of(),
+                        orphanedDisks,
+                        Optional.empty())
+                .withFormerNames(formerNames.stream().limit(MAX_NAMES_OF_OUTDATED_COPIES).toList());
+    }
+
+    public DiskHistory withFormerNames(List<FormerName> names) {
+        return new DiskHistory(
                 predecessorEpoch,
-                true,
+                hasVmRun,
                 inheritedEpochs,
-                List.of(),
+                newDiskNames,
                 orphanedDisks,
-                Optional.empty());
+                inheritance,
+                expectedCopy,
+                names);
     }
 
     public DiskHistory withNewAndOrphanedDisks(
             List<String> newNames, List<OrphanedDisks> orphaned) {
         return new DiskHistory(
-                predecessorEpoch, hasVmRun, inheritedEpochs, newNames, orphaned, inheritance);
+                        predecessorEpoch,
+                        hasVmRun,
+                        inheritedEpochs,
+                        newNames,
+                        orphaned,
+                        inheritance)
+                .withFormerNames(formerNames);
     }
 
     /** Takes over disks that an earlier VM with the same name left behind. */
@@ -115,7 +141,13 @@ public record DiskHistory(
         var stillOrphaned =
                 orphanedDisks.stream().filter(orphaned -> !orphaned.equals(disks)).toList();
         return new DiskHistory(
-                predecessorEpoch, true, disks.epochs(), newDiskNames, stillOrphaned, inheritance);
+                        predecessorEpoch,
+                        true,
+                        disks.epochs(),
+                        newDiskNames,
+                        stillOrphaned,
+                        inheritance)
+                .withFormerNames(disks.formerNames());
     }
 
     /** Takes over disks that a VM with another name left behind. */
@@ -133,6 +165,16 @@ public record DiskHistory(
     public boolean ownsDisksOfEpoch(Epoch creationEpoch) {
         return creationEpoch.isAfter(predecessorEpoch)
                 || inheritedEpochs.stream().anyMatch(range -> range.contains(creationEpoch));
+    }
+
+    /**
+     * Returns the VM's own epoch for a copy under one of its former names, if it owns that copy.
+     */
+    public Optional<Epoch> ownEpochOf(VmName storedName, Epoch firstEpoch) {
+        return formerNames.stream()
+                .flatMap(name -> name.translate(storedName, firstEpoch).stream())
+                .filter(this::ownsDisksOfEpoch)
+                .findFirst();
     }
 
     public List<EpochRange> ownedEpochs(Epoch latestEpoch) {
@@ -168,6 +210,7 @@ public record DiskHistory(
                 newDiskNames,
                 List.of(),
                 inheritance,
-                expected);
+                expected,
+                formerNames);
     }
 }

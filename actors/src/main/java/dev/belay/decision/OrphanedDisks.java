@@ -2,6 +2,7 @@ package dev.belay.decision;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.DiskSpec;
 import java.util.Collections;
@@ -19,18 +20,29 @@ import java.util.TreeSet;
  *     order
  * @param detached true if the disks were detached from a VM; false if the VM was deleted or
  *     reverted
+ * @param formerNames where servers may still store these disks
  */
 public record OrphanedDisks(
         List<DiskSpec> disks,
         @WireName("newest") Set<ServerName> upToDateServers,
         @WireName("of") List<DiskHistory.EpochRange> epochs,
-        @WireName("taken") boolean detached) {
+        @WireName("taken") boolean detached,
+        @Since(5) List<FormerName> formerNames) {
     public OrphanedDisks {
         disks = List.copyOf(disks);
         var sorted = new TreeSet<>(Comparator.comparing(ServerName::value));
         sorted.addAll(upToDateServers);
         upToDateServers = Collections.unmodifiableSet(new LinkedHashSet<>(sorted));
         epochs = List.copyOf(epochs);
+        formerNames = List.copyOf(formerNames);
+    }
+
+    public OrphanedDisks(
+            List<DiskSpec> disks,
+            Set<ServerName> upToDateServers,
+            List<DiskHistory.EpochRange> epochs,
+            boolean detached) {
+        this(disks, upToDateServers, epochs, detached, List.of());
     }
 
     /** Returns whether a disk copy that was created in the given epoch belongs to these disks. */

@@ -90,7 +90,23 @@ public sealed interface VmInput {
      * Deletes a stopped VM, and records how to create it under the new name. It must still have the
      * spec and epoch that the sender saw.
      */
-    record Rename(VmName to, VmSpec baseSpec, Epoch baseEpoch) implements Request {}
+    record Rename(VmName to, VmSpec baseSpec, Epoch baseEpoch, @Since(5) boolean handsOver)
+            implements Request {
+        public Rename(VmName to, VmSpec baseSpec, Epoch baseEpoch) {
+            this(to, baseSpec, baseEpoch, false);
+        }
+    }
+
+    /** Begins the rename of a deleted VM, which gives its disks to a VM with another name. */
+    record HandOverDisks(VmSpec heir, OrphanedDisks disks) implements Request {}
+
+    /** Creates the stopped VM to which another name has handed over. */
+    record CompleteRename(
+            VmName from, VmSpec spec, Optional<OrphanedDisks> disks, Heritage handover)
+            implements Request {}
+
+    /** Stands for the handover record, which is part of the higher layer of VM state. */
+    interface Heritage {}
 
     /** A {@link Start} or {@link Stop} that leaves a pending change pending. */
     record KeepHardware(Request request) implements Request {}

@@ -15,6 +15,7 @@ import java.util.Optional;
  *     VM, oldest first
  * @param sourceDoubt why the disk copy that the server will read may be wrong, as a clause that can
  *     follow "because"; empty for a trusted copy
+ * @param earlierVmIds the IDs that this VM had before it was renamed or created again
  */
 public record BackupContext(
         String clusterId,
@@ -23,11 +24,13 @@ public record BackupContext(
         @WireName("images") List<String> sourceImages,
         @WireName("recorded") List<String> recordedBackupNames,
         @WireName("previous") List<StoredBackup> latestBackupPerServer,
-        @Since(5) Optional<String> sourceDoubt) {
+        @Since(5) Optional<String> sourceDoubt,
+        @Since(5) List<String> earlierVmIds) {
     public BackupContext {
         sourceImages = List.copyOf(sourceImages);
         recordedBackupNames = List.copyOf(recordedBackupNames);
         latestBackupPerServer = List.copyOf(latestBackupPerServer);
+        earlierVmIds = List.copyOf(earlierVmIds);
     }
 
     public BackupContext(
@@ -44,7 +47,8 @@ public record BackupContext(
                 sourceImages,
                 recordedBackupNames,
                 latestBackupPerServer,
-                Optional.empty());
+                Optional.empty(),
+                List.of());
     }
 
     public BackupContext withSourceDoubt(Optional<String> doubt) {
@@ -55,6 +59,19 @@ public record BackupContext(
                 sourceImages,
                 recordedBackupNames,
                 latestBackupPerServer,
-                doubt);
+                doubt,
+                earlierVmIds);
+    }
+
+    public BackupContext withEarlierVmIds(List<String> ids) {
+        return new BackupContext(
+                clusterId,
+                vmId,
+                options,
+                sourceImages,
+                recordedBackupNames,
+                latestBackupPerServer,
+                sourceDoubt,
+                ids);
     }
 }

@@ -5,6 +5,7 @@ import dev.belay.model.OffsiteCopy;
 import dev.belay.model.VerificationRequest;
 import dev.belay.model.VmName;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /** The backups that this server can access. Failures carry a user-facing message. */
@@ -33,6 +34,9 @@ public interface BackupStore {
      * reports progress.
      */
     CompletionStage<DataChannel> copyOffsite(OffsiteCopy copy);
+
+    /** Returns why this server cannot write backups to the directory, as a clause. */
+    CompletionStage<Optional<String>> checkTarget(String directory);
 
     /** Removes a backup. Its files stay for as long as later backups depend on them. */
     CompletionStage<Void> remove(String directory);

@@ -255,6 +255,19 @@ public final class ServerQueryHandler {
 
     public record BackupsListed(List<ListedBackup> backups) implements Response {}
 
+    public record CheckBackupTarget(String directory, ActorRef<BackupTargetChecked> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            context.inspector()
+                    .backups()
+                    .checkTarget(directory)
+                    .thenAccept(problem -> replyTo.tell(new BackupTargetChecked(problem)));
+        }
+    }
+
+    public record BackupTargetChecked(Optional<String> problem) implements Response {}
+
     public record VerifyBackup(
             @WireName("folder") String directory, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {

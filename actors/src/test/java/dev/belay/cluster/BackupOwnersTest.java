@@ -6,6 +6,8 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.vm.state.Handover;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.DesiredState;
@@ -140,5 +142,42 @@ class BackupOwnersTest {
         createVm(adoptedSpec);
 
         assertOwnershipKept();
+    }
+
+    @Test
+    void vmWithOwnBackupsDoesNotJoinTheVmThatItIsRestoredFrom() {
+        givenDeletedVmWithBackup(SPEC);
+        createVm(SPEC);
+        owners.apply(
+                new BackupPlanEvent.BackupStored(
+                        EVENT_TIME,
+                        WEB,
+                        new StoredBackup(new ServerName("alpha"), "/b/web-2", "/", "", List.of())));
+        var restored = SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2")));
+
+        owners.apply(restored, new VmEvent.VmReverted(EVENT_TIME));
+
+        assertThat(owners.ownersWithBackups()).hasSize(2);
+        assertThat(owners.mayContinueSeries(restored)).isFalse();
+    }
+
+    @Test
+    void renamedVmKeepsBackupsFromNewVmOfItsOldName() {
+        givenDeletedVmWithBackup(SPEC);
+        var shop = SPEC.withName(new VmName("shop"));
+        createVm(shop);
+        var handover =
+                Handover.of(Vm.create(SPEC, DesiredState.STOPPED, Epoch.NONE), Optional.empty());
+        owners.apply(
+                shop, new VmEvent.RenameCompleted(EVENT_TIME, WEB, Optional.empty(), handover));
+        var fetched = SPEC.withDisks(List.of(ROOT.withPath("/fetched/web-0/root.qcow2")));
+
+        createVm(fetched);
+
+        assertThat(owners.mayContinueSeries(fetched)).isFalse();
+        var restored = new BackupOwners();
+        restored.restore(owners.save());
+        assertThat(restored.ownersWithBackups())
+                .containsExactly(owners.findByName(shop.name()).orElseThrow());
     }
 }

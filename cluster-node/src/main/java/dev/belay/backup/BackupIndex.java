@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -37,7 +38,8 @@ final class BackupIndex {
      *
      * @param series identifies the cluster, VM and series; empty if the backup is not numbered
      */
-    private record Summary(String vm, Optional<String> parent, String series, long sequence) {
+    private record Summary(
+            String vm, String vmId, Optional<String> parent, String series, long sequence) {
         static Optional<Summary> of(BackupDirectory backup) {
             return backup.manifest()
                     .map(manifest -> {
@@ -49,6 +51,10 @@ final class BackupIndex {
                                                                 .equals(backup.name()));
                         return new Summary(
                                 manifest.vm().intern(),
+                                manifest.origin()
+                                        .map(BackupManifest.Origin::vmId)
+                                        .orElse("")
+                                        .intern(),
                                 manifest.parent(),
                                 origin.map(known ->
                                                 String.join(
@@ -67,6 +73,10 @@ final class BackupIndex {
     private record Entry(String name, Optional<Summary> summary) {
         boolean mayBelongTo(String vm) {
             return summary.map(known -> known.vm().equals(vm)).orElse(true);
+        }
+
+        boolean hasIdIn(Collection<String> vmIds) {
+            return summary.filter(known -> vmIds.contains(known.vmId())).isPresent();
         }
 
         String series() {
@@ -128,14 +138,31 @@ final class BackupIndex {
 
     /** Returns the backups that are not known to be another VM's, sorted by name. */
     List<BackupDirectory> candidatesFor(String vm) throws IOException {
-        return sorted(entries().stream().filter(entry -> entry.mayBelongTo(vm)));
+        return candidatesFor(vm, Set.of());
+    }
+
+    /** Adds the backups that the VM has under former names. */
+    List<BackupDirectory> candidatesFor(String vm, Collection<String> vmIds) throws IOException {
+        var ids = Set.copyOf(vmIds);
+        return sorted(
+                entries().stream().filter(entry -> entry.mayBelongTo(vm) || entry.hasIdIn(ids)));
+    }
+
+    List<BackupDirectory> namedAfterOrWithId(String vm, Collection<String> vmIds)
+            throws IOException {
+        var ids = Set.copyOf(vmIds);
+        return sorted(
+                entries().stream()
+                        .filter(entry -> entry.name().startsWith(vm + "-") || entry.hasIdIn(ids)));
     }
 
     /** Like {@link #candidatesFor}, but with only the newest backup of each numbered series. */
-    List<BackupDirectory> newestCandidatesFor(String vm) throws IOException {
+    List<BackupDirectory> newestCandidatesFor(String vm, Collection<String> vmIds)
+            throws IOException {
+        var ids = Set.copyOf(vmIds);
         var bySeries =
                 entries().stream()
-                        .filter(entry -> entry.mayBelongTo(vm))
+                        .filter(entry -> entry.mayBelongTo(vm) || entry.hasIdIn(ids))
                         .collect(Collectors.groupingBy(Entry::series));
         var newestFirst =
                 Comparator.comparingLong((Entry entry) -> entry.summary().orElseThrow().sequence())

@@ -59,24 +59,28 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     private record NumberedBackup(BackupDirectory backup, long sequence) {}
 
     /**
-     * Returns the origin of the next backup. A VM that was restored under the same name continues
-     * the original VM's series. The result then lists the original VM as a predecessor.
+     * Returns the origin of the next backup. A VM that was renamed, or restored under the same
+     * name, continues the original VM's series. The result then lists the original VM as a
+     * predecessor.
      */
     public Origin nextOrigin() throws IOException {
         var restoreSources =
                 context.sourceImages().stream()
                         .map(image -> realPath(Path.of(image).resolveSibling("")))
                         .collect(toSet());
-        var predecessorVmIds = new TreeSet<String>();
+        var predecessorVmIds = new TreeSet<>(context.earlierVmIds());
         var origins = new ArrayList<Origin>();
         // The VM may have been restored from another target directory.
-        var backups = new LinkedHashSet<>(BackupIndex.of(target).newestCandidatesFor(vm));
+        var backups =
+                new LinkedHashSet<>(
+                        BackupIndex.of(target).newestCandidatesFor(vm, context.earlierVmIds()));
         restoreSources.forEach(source -> backups.add(new BackupDirectory(source)));
         for (var backup : backups) {
             matchingOrigin(backup)
                     .ifPresent(origin -> {
                         origins.add(origin);
                         if (origin.vmId().equals(context.vmId())
+                                || context.earlierVmIds().contains(origin.vmId())
                                 || restoreSources.contains(realPath(backup.path()))) {
                             predecessorVmIds.add(origin.vmId());
                             predecessorVmIds.addAll(origin.predecessors());
@@ -108,7 +112,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         : Math.min(
                                 keepCount > 0 ? keepCount : Integer.MAX_VALUE,
                                 BackupChain.DEFAULT_LENGTH);
-        return BackupIndex.of(target).newestCandidatesFor(vm).stream()
+        return BackupIndex.of(target).newestCandidatesFor(vm, context.earlierVmIds()).stream()
                 .filter(backup -> !backup.isUnfinished() && matchingOrigin(backup).isPresent())
                 .flatMap(backup ->
                         sequenceOf(backup, nextOrigin)
@@ -118,6 +122,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 .map(NumberedBackup::backup)
                 .filter(newest ->
                         newest.manifest().filter(BackupManifest::hasClonedImage).isEmpty())
+                // All backups of a chain have the same VM name.
+                .filter(newest -> newest.vmName().equals(vm))
                 // A trusted backup must not inherit the blocks of a doubtful one.
                 .filter(newest ->
                         newest.sourceDoubt().isEmpty() || context.sourceDoubt().isPresent())
@@ -173,12 +179,18 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 sequence);
     }
 
-    /** Returns the backup's origin if its cluster and VM name match this series. */
+    /**
+     * Returns the backup's origin if it is from this cluster, and has this VM's name or one of its
+     * IDs.
+     */
     private Optional<Origin> matchingOrigin(BackupDirectory backup) {
         return backup.manifest()
-                .filter(manifest ->
-                        manifest.format() == BackupManifest.FORMAT && manifest.vm().equals(vm))
-                .flatMap(BackupManifest::origin)
+                .filter(manifest -> manifest.format() == BackupManifest.FORMAT)
+                .flatMap(manifest ->
+                        manifest.origin()
+                                .filter(origin ->
+                                        manifest.vm().equals(vm)
+                                                || context.earlierVmIds().contains(origin.vmId())))
                 .filter(origin -> origin.clusterId().equals(context.clusterId()));
     }
 
@@ -211,9 +223,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         var warnings = new ArrayList<String>();
         var olderBackups = new ArrayList<NumberedBackup>();
         var unrelatedNames = new ArrayList<String>();
-        for (var backup : BackupIndex.of(target).candidatesFor(vm)) {
+        for (var backup : BackupIndex.of(target).candidatesFor(vm, context.earlierVmIds())) {
             if (backup.isUnfinished()
-                    || !backup.vmName().equals(vm)
+                    || (!backup.vmName().equals(vm) && matchingOrigin(backup).isEmpty())
                     || BackupChain.isMarkedRemoved(backup)) {
                 continue;
             }
@@ -232,7 +244,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         }
         if (!unrelatedNames.isEmpty()) {
             warnings.add(
-                    "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; remove them manually when no longer needed"
+                    "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; unless that VM was only renamed, remove them manually when no longer needed"
                             .formatted(unrelatedNames.size(), unrelatedNames.getFirst()));
         }
 
@@ -423,7 +435,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();
-        for (var backup : BackupIndex.of(target).newestCandidatesFor(vm)) {
+        for (var backup : BackupIndex.of(target).newestCandidatesFor(vm, context.earlierVmIds())) {
             if (backup.isUnfinished()
                     && matchingOrigin(backup).isPresent()
                     && !hasUnknownFiles(

@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 
@@ -31,8 +32,10 @@ public final class LocalBackupStore implements BackupStore {
     /** Keeps a list of backups small enough to be sent to another node in one message. */
     private static final int MAX_LISTED_BACKUPS = 200;
 
-    /** Limits how many threads can get stuck when the storage hangs. */
-    private final Semaphore ioThreadPermits = new Semaphore(8);
+    /** Limits how many threads can get stuck when a target hangs. */
+    private static final int MAX_THREADS_PER_TARGET = 8;
+
+    private final Map<List<String>, Semaphore> permitsByTargets = new ConcurrentHashMap<>();
 
     private final AdmissionControl admission;
     private final OffsiteUploader uploader = new OffsiteUploader();
@@ -64,42 +67,49 @@ public final class LocalBackupStore implements BackupStore {
     public CompletionStage<List<ListedBackup>> list(
             VmName vm, List<String> vmIds, List<String> targetDirectories) {
 
-        return runInBackground(() -> {
-            var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
-            for (var target : targetDirectories) {
-                for (var backup :
-                        Files.isDirectory(Path.of(target))
-                                ? BackupDirectory.listIn(Path.of(target))
-                                : List.<BackupDirectory>of()) {
-                    if (backup.name().startsWith(vm + "-")
-                            && !backup.isUnfinished()
-                            && !BackupChain.isMarkedRemoved(backup)) {
-                        backup.manifest()
-                                .filter(manifest ->
-                                        manifest.origin()
-                                                .filter(origin -> vmIds.contains(origin.vmId()))
-                                                .isPresent())
-                                .ifPresent(manifest -> backups.add(Map.entry(backup, manifest)));
+        return runInBackground(
+                targetDirectories,
+                () -> {
+                    var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
+                    for (var target : targetDirectories) {
+                        for (var backup :
+                                Files.isDirectory(Path.of(target))
+                                        ? BackupIndex.of(Path.of(target))
+                                                .namedAfterOrWithId(vm.value(), vmIds)
+                                        : List.<BackupDirectory>of()) {
+                            if (!backup.isUnfinished() && !BackupChain.isMarkedRemoved(backup)) {
+                                backup.manifest()
+                                        .filter(manifest ->
+                                                manifest.origin()
+                                                        .filter(origin ->
+                                                                vmIds.contains(origin.vmId()))
+                                                        .isPresent())
+                                        .ifPresent(manifest ->
+                                                backups.add(Map.entry(backup, manifest)));
+                            }
+                        }
                     }
-                }
-            }
-            var knownDamage = new KnownDamage();
-            // Snapshots sort first, so that MAX_LISTED_BACKUPS drops ordinary backups rather than
-            // snapshots.
-            return backups.stream()
-                    .sorted(
-                            Comparator.comparing(
-                                            (Map.Entry<BackupDirectory, BackupManifest> entry) ->
-                                                    entry.getValue().snapshot().isPresent())
-                                    .thenComparing(entry -> entry.getValue().created())
-                                    .reversed())
-                    .limit(MAX_LISTED_BACKUPS)
-                    .map(entry -> toListedBackup(entry.getKey(), entry.getValue(), knownDamage))
-                    // A backup that was pruned meanwhile would look damaged.
-                    .filter(backup ->
-                            backup.problem().isEmpty() || Files.exists(Path.of(backup.directory())))
-                    .toList();
-        });
+                    var knownDamage = new KnownDamage();
+                    // Snapshots sort first, so that MAX_LISTED_BACKUPS drops ordinary backups
+                    // rather than
+                    // snapshots.
+                    return backups.stream()
+                            .sorted(
+                                    Comparator.comparing(
+                                                    (Map.Entry<BackupDirectory, BackupManifest>
+                                                                    entry) ->
+                                                            entry.getValue().snapshot().isPresent())
+                                            .thenComparing(entry -> entry.getValue().created())
+                                            .reversed())
+                            .limit(MAX_LISTED_BACKUPS)
+                            .map(entry ->
+                                    toListedBackup(entry.getKey(), entry.getValue(), knownDamage))
+                            // A backup that was pruned meanwhile would look damaged.
+                            .filter(backup ->
+                                    backup.problem().isEmpty()
+                                            || Files.exists(Path.of(backup.directory())))
+                            .toList();
+                });
     }
 
     private static ListedBackup toListedBackup(
@@ -128,22 +138,27 @@ public final class LocalBackupStore implements BackupStore {
 
     @Override
     public CompletionStage<DataChannel> verifyDue(VerificationRequest request) {
-        return runInBackground(() -> {
-            var verification = ScheduledVerification.of(request);
-            return new ProgressChannel(
-                    new ProgressJob("verify backups of " + request.vm(), verification::run));
-        });
+        return runInBackground(
+                List.of(request.target()),
+                () -> {
+                    var verification = ScheduledVerification.of(request);
+                    return new ProgressChannel(
+                            new ProgressJob(
+                                    "verify backups of " + request.vm(), verification::run));
+                });
     }
 
     @Override
     public CompletionStage<DataChannel> copyOffsite(OffsiteCopy copy) {
-        return runInBackground(() -> {
-            if (!Files.isDirectory(Path.of(copy.directory()))) {
-                throw new IOException(copy.directory() + " does not exist");
-            }
-            return new ProgressChannel(
-                    new ProgressJob("off-site copy", job -> uploader.upload(copy, job)));
-        });
+        return runInBackground(
+                targetOf(copy.directory()),
+                () -> {
+                    if (!Files.isDirectory(Path.of(copy.directory()))) {
+                        throw new IOException(copy.directory() + " does not exist");
+                    }
+                    return new ProgressChannel(
+                            new ProgressJob("off-site copy", job -> uploader.upload(copy, job)));
+                });
     }
 
     private void verify(BackupDirectory backup, ProgressJob job) throws IOException {
@@ -191,6 +206,7 @@ public final class LocalBackupStore implements BackupStore {
     @Override
     public CompletionStage<Void> remove(String directory) {
         return runInBackground(
+                        targetOf(directory),
                         () -> {
                             var backup = new BackupDirectory(Path.of(directory));
                             if (backup.manifest().isPresent()) {
@@ -206,7 +222,28 @@ public final class LocalBackupStore implements BackupStore {
                 .thenAccept(_ -> {});
     }
 
-    private <T> CompletionStage<T> runInBackground(Callable<T> work) {
+    @Override
+    public CompletionStage<Optional<String>> checkTarget(String directory) {
+        // The dot triggers an automount.
+        var path = Path.of(directory, ".");
+        return runInBackground(
+                List.of(directory),
+                () ->
+                        Optional.of(directory + " does not exist")
+                                .filter(_ -> !Files.isDirectory(path))
+                                .or(() ->
+                                        Optional.of(directory + " is not writable")
+                                                .filter(_ -> !Files.isWritable(path))));
+    }
+
+    private static List<String> targetOf(String backupDirectory) {
+        return List.of(Path.of(backupDirectory).resolveSibling("").toString());
+    }
+
+    private <T> CompletionStage<T> runInBackground(List<String> targets, Callable<T> work) {
+        var ioThreadPermits =
+                permitsByTargets.computeIfAbsent(
+                        targets, _ -> new Semaphore(MAX_THREADS_PER_TARGET));
         if (!ioThreadPermits.tryAcquire()) {
             return CompletableFuture.failedFuture(
                     new IOException("The backup storage is not responding."));

@@ -10,12 +10,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /**
  * Copies finished backups to restic repositories, and applies a job's retention there. All methods
@@ -24,6 +26,9 @@ import java.util.concurrent.atomic.AtomicReference;
 final class OffsiteUploader {
     /** Pruning reads the repository's whole index, and may rewrite data. */
     private static final Duration PRUNE_INTERVAL = Duration.ofHours(20);
+
+    /** Keeps the command line short. The next upload removes the rest. */
+    private static final int MAX_REMOVED = 500;
 
     private final Map<String, TimeMark> prunedAtByLocation = new ConcurrentHashMap<>();
 
@@ -67,34 +72,57 @@ final class OffsiteUploader {
         restic.connect();
         // Removes only stale locks, such as that of a server that failed.
         restic.run("unlock");
-        // restic groups snapshots by host, so the series takes the host's place.
-        var series =
-                backup.origin().map(origin -> origin.vmId() + "/" + origin.series()).orElseThrow();
-        send(restic, backup, series, progress);
+        var origin = backup.origin().orElseThrow();
+        var earlierCopies = copiesOfVm(restic, origin);
+        send(restic, backup, copy.firstVmId(), earlierCopies, progress);
         progress.finish();
         job.send(
                 ProgressLine.succeeded(Map.of("folder", copy.directory()))
-                        .withWarning(applyRetention(restic, copy, series, tagsOf(backup))));
+                        .withWarning(applyRetention(restic, copy, backup)));
     }
 
-    private static String tagsOf(BackupDirectory backup) {
-        return Restic.TAG + backup.sourceDoubt().map(_ -> "," + Restic.DOUBTFUL_TAG).orElse("");
+    /** Returns the VM's copies from all jobs, under all its names and IDs, oldest first. */
+    private static List<Restic.Snapshot> copiesOfVm(Restic restic, BackupManifest.Origin origin)
+            throws IOException {
+        var ids = new HashSet<>(origin.predecessors());
+        ids.add(origin.vmId());
+        return restic.snapshots().stream().filter(copy -> ids.contains(copy.vmId())).toList();
     }
 
     private static void send(
-            Restic restic, BackupDirectory backup, String series, UploadProgress progress)
+            Restic restic,
+            BackupDirectory backup,
+            String firstVmId,
+            List<Restic.Snapshot> earlierCopies,
+            UploadProgress progress)
             throws IOException {
+        var origin = backup.origin().orElseThrow();
+        // restic groups snapshots by host, so the series takes the host's place.
+        var series = origin.vmId() + "/" + origin.series();
+        // The backup's own number starts over in a new target directory.
+        long sequence = earlierCopies.isEmpty() ? 1 : earlierCopies.getLast().sequence() + 1;
         var tags =
                 String.join(
                         ",",
-                        tagsOf(backup),
+                        Restic.TAG
+                                + backup.sourceDoubt()
+                                        .map(_ -> "," + Restic.DOUBTFUL_TAG)
+                                        .orElse(""),
                         Restic.VM_TAG + backup.vmName(),
-                        Restic.BACKUP_TAG + backup.name());
+                        Restic.BACKUP_TAG + backup.name(),
+                        Restic.CLUSTER_TAG + origin.clusterId());
+        // Until an update is final, a later copy may come from a server that cannot number it.
+        if (!firstVmId.isEmpty()) {
+            tags += "," + Restic.LINEAGE_TAG + firstVmId + "," + Restic.SEQUENCE_TAG + sequence;
+        }
         var arguments =
                 new ArrayList<>(
                         List.of("backup", "--ignore-inode", "--host", series, "--tag", tags));
         // With a parent, restic does not read the chain's earlier backups again.
-        var previous = restic.snapshots("--host", series).reversed().stream().findFirst();
+        var previous =
+                earlierCopies.reversed().stream()
+                        .filter(copy -> copy.host().equals(series))
+                        .findFirst();
         requireNewFilesIntact(
                 backup, previous.map(Restic.Snapshot::chain).orElse(List.of()), progress);
         previous.ifPresent(parent -> arguments.add("--parent=" + parent.id()));
@@ -163,28 +191,28 @@ final class OffsiteUploader {
         }
     }
 
-    /**
-     * A failure is only a warning, because the new copy is valid.
-     *
-     * @param tags selects the copies that the new one may replace; a doubtful one replaces no
-     *     trusted one
-     */
+    /** A failure is only a warning, because the new copy is valid. */
     private Optional<String> applyRetention(
-            Restic restic, OffsiteCopy copy, String series, String tags) {
-        var retention = copy.retention();
+            Restic restic, OffsiteCopy copy, BackupDirectory backup) {
+        var origin = backup.origin().orElseThrow();
         var location = copy.repository().location();
         try {
-            restic.run(
-                    "forget",
-                    "--host",
-                    series,
-                    "--tag",
-                    tags,
-                    "--group-by=host",
-                    "--keep-last=" + copy.keepLast(),
-                    "--keep-daily=" + retention.days(),
-                    "--keep-weekly=" + retention.weeks(),
-                    "--keep-monthly=" + retention.months());
+            // A doubtful copy replaces no trusted one.
+            var series =
+                    copiesOfVm(restic, origin).stream()
+                            .filter(each -> each.host().equals(each.vmId() + "/" + origin.series()))
+                            .filter(each -> each.isDoubtful() || backup.sourceDoubt().isEmpty())
+                            .toList();
+            var expired = OffsiteCatalog.expired(series, copy.keepLast(), copy.retention());
+            if (!expired.isEmpty()) {
+                restic.run(
+                        Stream.concat(
+                                        Stream.of("forget"),
+                                        expired.stream()
+                                                .limit(MAX_REMOVED)
+                                                .map(Restic.Snapshot::id))
+                                .toArray(String[]::new));
+            }
             var prunedAt = prunedAtByLocation.get(location);
             if (prunedAt == null || prunedAt.isOlderThan(PRUNE_INTERVAL)) {
                 restic.run("prune");

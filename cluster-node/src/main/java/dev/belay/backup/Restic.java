@@ -14,6 +14,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -26,6 +27,10 @@ public final class Restic {
     static final String DOUBTFUL_TAG = "doubtful";
     static final String VM_TAG = "vm=";
     static final String BACKUP_TAG = "backup=";
+    static final String CLUSTER_TAG = "cluster=";
+    static final String LINEAGE_TAG = "lineage=";
+    static final String SEQUENCE_TAG = "sequence=";
+    private static final String UNKNOWN = "unknown";
 
     /** restic itself would retry an unreachable repository for 15 minutes. */
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
@@ -38,6 +43,9 @@ public final class Restic {
      * One off-site copy.
      *
      * @param chain the names of the backups in it
+     * @param host the VM's ID at the time, a slash, and the series
+     * @param lineage the VM's first ID; empty in copies from Belay 0.4.0
+     * @param sequence orders the copies of a VM; 0 in copies from Belay 0.4.0
      */
     public record Snapshot(
             String id,
@@ -45,7 +53,19 @@ public final class Restic {
             String backup,
             Instant copiedAt,
             List<String> chain,
-            boolean isDoubtful) {}
+            boolean isDoubtful,
+            String host,
+            Optional<String> cluster,
+            Optional<String> lineage,
+            long sequence) {
+        /** Only copies without a sequence number fall back on a clock. */
+        static final Comparator<Snapshot> OLDEST_FIRST =
+                Comparator.comparingLong(Snapshot::sequence).thenComparing(Snapshot::copiedAt);
+
+        String vmId() {
+            return host.replaceFirst("/.*", "");
+        }
+    }
 
     /**
      * Reads the credentials.
@@ -121,20 +141,19 @@ public final class Restic {
                         .formatted(repository.location(), repository.credentialsFile(), detail));
     }
 
-    /** Lists Belay's snapshots, oldest first. */
-    public List<Snapshot> snapshots(String... filter) throws IOException {
+    /** Lists Belay's snapshots. Those of each VM come oldest first. */
+    public List<Snapshot> snapshots() throws IOException {
         var snapshots = new ArrayList<Snapshot>();
         runJson(
                 Path.of("/"),
-                Stream.concat(Stream.of("snapshots", "--no-lock", "--tag", TAG), Stream.of(filter))
-                        .toList(),
+                List.of("snapshots", "--no-lock", "--tag", TAG),
                 json -> {
                     if (json.isObject()) {
                         snapshots.add(
                                 new Snapshot(
                                         json.path("id").asText(),
-                                        tag(json, VM_TAG),
-                                        tag(json, BACKUP_TAG),
+                                        tag(json, VM_TAG).orElse(UNKNOWN),
+                                        tag(json, BACKUP_TAG).orElse(UNKNOWN),
                                         Instant.parse(json.path("time").asText()),
                                         json.path("paths")
                                                 .valueStream()
@@ -143,22 +162,28 @@ public final class Restic {
                                         json.path("tags")
                                                 .valueStream()
                                                 .map(JsonNode::asText)
-                                                .anyMatch(DOUBTFUL_TAG::equals)));
+                                                .anyMatch(DOUBTFUL_TAG::equals),
+                                        json.path("hostname").asText(),
+                                        tag(json, CLUSTER_TAG),
+                                        tag(json, LINEAGE_TAG),
+                                        tag(json, SEQUENCE_TAG)
+                                                .filter(text -> text.matches("[0-9]{1,18}"))
+                                                .map(Long::parseLong)
+                                                .orElse(0L)));
                     }
                 });
-        snapshots.sort(Comparator.comparing(Snapshot::copiedAt));
+        snapshots.sort(Snapshot.OLDEST_FIRST);
         return snapshots;
     }
 
-    private static String tag(JsonNode snapshot, String prefix) {
+    private static Optional<String> tag(JsonNode snapshot, String prefix) {
         return snapshot.path("tags")
                 .valueStream()
                 .map(JsonNode::asText)
                 .filter(tag -> tag.startsWith(prefix))
                 .map(tag -> tag.substring(prefix.length()))
                 .filter(BackupDirectory.FILE_NAME.asMatchPredicate())
-                .findFirst()
-                .orElse("unknown");
+                .findFirst();
     }
 
     void run(String... arguments) throws IOException {

@@ -43,11 +43,17 @@ record ScheduledVerification(VerificationRequest request, List<BackupDirectory> 
             return new ScheduledVerification(request, List.of());
         }
         var backups =
-                BackupDirectory.listIn(target).stream()
+                BackupIndex.of(target)
+                        .namedAfterOrWithId(request.vm().value(), request.vmIds())
+                        .stream()
                         .filter(backup ->
-                                backup.name().startsWith(request.vm() + "-")
-                                        && !backup.isUnfinished()
-                                        && backup.vmName().equals(request.vm().value()))
+                                !backup.isUnfinished()
+                                        && (backup.vmName().equals(request.vm().value())
+                                                || backup.origin()
+                                                        .filter(origin ->
+                                                                request.vmIds()
+                                                                        .contains(origin.vmId()))
+                                                        .isPresent()))
                         .filter(backup -> isInSeries(backup, request) || hasDamagedManifest(backup))
                         .toList();
         return new ScheduledVerification(request, backups);

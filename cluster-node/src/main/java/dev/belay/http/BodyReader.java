@@ -16,6 +16,9 @@ import org.apache.pekko.util.ByteString;
 public final class BodyReader {
     static final int MAX_BODY_BYTES = 64 * 1024;
 
+    /** A plan has the specifications of many VMs. */
+    static final int MAX_PLAN_BYTES = 2 * 1024 * 1024;
+
     /**
      * An oversized body is read and discarded up to this size, so that the client receives an error
      * response instead of a connection reset.
@@ -28,16 +31,20 @@ public final class BodyReader {
 
     public static CompletionStage<HttpEntity.Strict> read(
             HttpRequest request, Materializer materializer) {
+        return read(request, materializer, MAX_BODY_BYTES);
+    }
+
+    static CompletionStage<HttpEntity.Strict> read(
+            HttpRequest request, Materializer materializer, int maxBytes) {
         if (request.entity() instanceof HttpEntity.Strict strict) {
-            return CompletableFuture.completedFuture(requireWithinLimit(strict));
+            return CompletableFuture.completedFuture(requireWithinLimit(strict, maxBytes));
         }
         return request.entity()
                 .withSizeLimit(MAX_DRAIN_BYTES)
                 .getDataBytes()
                 .runFold(
                         ByteString.emptyByteString(),
-                        (buffer, chunk) ->
-                                buffer.size() > MAX_BODY_BYTES ? buffer : buffer.concat(chunk),
+                        (buffer, chunk) -> buffer.size() > maxBytes ? buffer : buffer.concat(chunk),
                         materializer)
                 .toCompletableFuture()
                 .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
@@ -48,20 +55,25 @@ public final class BodyReader {
                                         : failure))
                 .thenApply(bytes ->
                         requireWithinLimit(
-                                HttpEntities.create(request.entity().getContentType(), bytes)));
+                                HttpEntities.create(request.entity().getContentType(), bytes),
+                                maxBytes));
     }
 
     static Problem tooLargeProblem() {
+        return tooLargeProblem(MAX_BODY_BYTES);
+    }
+
+    private static Problem tooLargeProblem(int maxBytes) {
         return new Problem(
                 Code.BODY_TOO_LARGE,
                 "The request body exceeds the limit of %d bytes. Nothing was changed."
-                        .formatted(MAX_BODY_BYTES),
+                        .formatted(maxBytes),
                 "Send only the VM specification. Refer to images and disks by name or path instead of uploading them.");
     }
 
-    private static HttpEntity.Strict requireWithinLimit(HttpEntity.Strict body) {
-        if (body.getData().size() > MAX_BODY_BYTES) {
-            throw new ProblemException(tooLargeProblem());
+    private static HttpEntity.Strict requireWithinLimit(HttpEntity.Strict body, int maxBytes) {
+        if (body.getData().size() > maxBytes) {
+            throw new ProblemException(tooLargeProblem(maxBytes));
         }
         return body;
     }

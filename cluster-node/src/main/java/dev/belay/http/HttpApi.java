@@ -78,16 +78,23 @@ public final class HttpApi extends AllDirectives {
                 extractRequest(originalRequest -> {
                     var request =
                             originalRequest.addAttribute(TaskRegistry.MATERIALIZER, materializer);
+                    var operationId =
+                            RouteTable.findOperation(request)
+                                    .map(operation -> operation.id())
+                                    .orElse("");
+                    int maxBytes =
+                            operationId.equals("planVms")
+                                    ? BodyReader.MAX_PLAN_BYTES
+                                    : BodyReader.MAX_BODY_BYTES;
                     // An upload is streamed. Closing the connection avoids having to drain a
                     // rejected upload.
-                    return RouteTable.findOperation(request)
-                                    .filter(operation -> operation.id().equals(UPLOAD_OPERATION_ID))
-                                    .isPresent()
+                    return operationId.equals(UPLOAD_OPERATION_ID)
                             ? respondWithHeader(
                                     Connection.create("close"),
                                     () -> mapRequest(_ -> request, inner))
                             : onSuccess(
-                                    callCatching(() -> BodyReader.read(request, materializer)),
+                                    callCatching(
+                                            () -> BodyReader.read(request, materializer, maxBytes)),
                                     body -> mapRequest(_ -> request.withEntity(body), inner));
                 }));
     }

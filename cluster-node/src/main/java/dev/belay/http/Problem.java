@@ -70,7 +70,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
             return status;
         }
 
-        String id() {
+        public String id() {
             return WireNames.of(this).toLowerCase(Locale.ROOT).replace('_', '-');
         }
     }

@@ -22,16 +22,20 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.StatusSources;
 import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -65,6 +69,26 @@ record ClusterStatusReader(
     @Override
     public OutdatedCopies outdatedCopies(VmName vm) {
         return model.outdatedCopies(vm);
+    }
+
+    @Override
+    public Map<VmName, VmState> statesByName() {
+        return model.statesByName();
+    }
+
+    @Override
+    public Map<VmName, VmEvent.VmRenamed> unfinishedRenames() {
+        return model.renames().byOldName();
+    }
+
+    @Override
+    public List<DiskSpec> replacedDisks(VmName vm) {
+        return model.backupHistory().replacedDisks(vm);
+    }
+
+    @Override
+    public Optional<Vm> vmBeforeRevert(VmName vm) {
+        return model.backupHistory().vmBeforeRevert(vm);
     }
 
     @Override

@@ -10,6 +10,7 @@ import dev.belay.qemu.backup.BackupSource;
 import dev.belay.qemu.backup.OfflineSharedSource;
 import dev.belay.qemu.backup.OfflineSource;
 import dev.belay.qemu.backup.SnapshotSource;
+import dev.belay.qemu.backup.TargetPreparations;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
@@ -21,6 +22,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
@@ -37,8 +39,12 @@ final class BackupLauncher {
     /** Slightly shorter than the timeout of the node that requests the backup. */
     private static final Duration WORK_QUEUE_TIMEOUT = Duration.ofSeconds(3);
 
+    /** By then, the node that requested the backup has given up. */
+    private static final Duration TARGET_TIMEOUT = Duration.ofSeconds(15);
+
     private final HypervisorContext context;
     private final PairRegistry pairs;
+    private final TargetPreparations preparations = new TargetPreparations(TARGET_TIMEOUT);
     private final Map<Backup, VmName> recentBackups = new ConcurrentHashMap<>();
 
     BackupLauncher(HypervisorContext context, PairRegistry pairs) {
@@ -66,8 +72,8 @@ final class BackupLauncher {
         var result = new CompletableFuture<DataChannel>();
         Threads.daemon("back up " + job.disks().vm())
                 .start(() -> {
-                    try {
-                        result.complete(startBlocking(withResolvedDirectory(job)));
+                    try (var preparation = preparations.begin(job.parameters().directory())) {
+                        result.complete(startBlocking(withResolvedDirectory(job), preparation));
                     } catch (RuntimeException e) {
                         result.completeExceptionally(e);
                     }
@@ -101,8 +107,7 @@ final class BackupLauncher {
                 job.context());
     }
 
-    private DataChannel startBlocking(BackupJob job) {
-        var vm = job.disks().vm();
+    private void lockDisks(VmName vm) {
         if (context.vmsInBackupOrResize().size() >= MAX_CONCURRENT_BACKUPS) {
             throw new HypervisorException(
                     "%d backups are already running on that server; try again when one has finished"
@@ -115,18 +120,33 @@ final class BackupLauncher {
                             .formatted(vm),
                     false);
         }
-        Runnable releaseDisks = () -> context.vmsInBackupOrResize().remove(vm);
+    }
+
+    private DataChannel startBlocking(BackupJob job, TargetPreparations.Preparation preparation) {
+        var vm = job.disks().vm();
+        var hasDisks = new AtomicBoolean();
+        Runnable releaseDisks =
+                () -> {
+                    if (hasDisks.getAndSet(false)) {
+                        context.vmsInBackupOrResize().remove(vm);
+                    }
+                };
         var backup =
                 Backup.start(
                         context.settings(),
                         job,
-                        () ->
-                                switch (job.disks()) {
-                                    case BackupJob.DisksInUse(var replicaId) ->
-                                            sourceForRunningVm(replicaId, releaseDisks);
-                                    case BackupJob.OfflineDisks disks ->
-                                            sourceForStoppedVm(disks, releaseDisks);
-                                },
+                        () -> {
+                            // Only now has the target responded.
+                            preparation.finish();
+                            lockDisks(vm);
+                            hasDisks.set(true);
+                            return switch (job.disks()) {
+                                case BackupJob.DisksInUse(var replicaId) ->
+                                        sourceForRunningVm(replicaId, releaseDisks);
+                                case BackupJob.OfflineDisks disks ->
+                                        sourceForStoppedVm(disks, releaseDisks);
+                            };
+                        },
                         context.bulkQueue(),
                         context.backups().removalGuard(),
                         releaseDisks);

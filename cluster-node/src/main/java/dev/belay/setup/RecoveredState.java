@@ -2,6 +2,7 @@ package dev.belay.setup;
 
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
+import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipStateMachine;
@@ -24,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.pekko.persistence.typed.PersistenceId;
 
 /**
@@ -40,6 +42,7 @@ final class RecoveredState {
     private MemberList members = MemberList.EMPTY;
     private ClusterShutdown shutdown = ClusterShutdown.NONE;
     private final Instant lastChange;
+    private final boolean hasBackups;
 
     RecoveredState(OfflineJournal journal) {
         this.journal = journal;
@@ -59,6 +62,12 @@ final class RecoveredState {
             }
         }
         lastChange = history.lastEventAt();
+        hasBackups =
+                Stream.of(Singletons.BACKUP_JOBS, Singletons.BACKUP_PLANS)
+                        .anyMatch(singleton ->
+                                history.entities()
+                                        .persistenceIds()
+                                        .contains(singleton.persistenceId()));
     }
 
     private void apply(String id, Object event) {
@@ -94,6 +103,12 @@ final class RecoveredState {
             append(
                     Singletons.SHUTDOWN.persistenceId(),
                     List.of(new ClusterShutdown.ShutdownAdvanced(at, ClusterShutdown.Phase.NONE)));
+        }
+        if (hasBackups) {
+            // They would save stale disks as the newest backups, and age out those with later data.
+            append(
+                    Singletons.BACKUP_JOBS.persistenceId(),
+                    List.of(new BackupJobs.BackupsPaused(at)));
         }
         var name = survivor.name();
         var survivorId = PersistenceId.of(ServerEntity.KEY.name(), name.value()).id();

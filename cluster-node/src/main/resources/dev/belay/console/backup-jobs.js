@@ -1,7 +1,7 @@
 // The sections of the backups page that show jobs, their targets, and the VMs without a backup.
 import { send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
-import { button, given, plain } from './orders.js';
+import { button, given, plain, warnings } from './orders.js';
 import { explain } from './remedies.js';
 import { item, items, operatesAllVms } from './ui.js';
 import { plural, time } from './words.js';
@@ -9,11 +9,11 @@ import { plural, time } from './words.js';
 /** @import { Session } from './types.js' */
 
 /**
- * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null}} Target
- * @typedef {{began: string, ended: string, remark: string} | null} Attempt
+ * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null, warnings?: string[]}} Target
+ * @typedef {{began: string, ended: string, remark: string, pruningFailed?: boolean} | null} Attempt
  * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean}} VmResult
  * @typedef {{name: string, target: string, tag: string | null, everyHours: number, at: string, zone: string,
- *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, vms: VmResult[]}} Job
+ *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, vms: VmResult[], warnings?: string[]}} Job
  * @typedef {{vm: string, hasBackup: boolean, reason: string}} MissingVm
  */
 
@@ -50,23 +50,30 @@ const jobItem = (job, targets, me) => item(
     ${job.everyHours === 24 ? 'daily at' : `every ${job.everyHours} h from`} ${job.at} (${job.zone}).
     Keeps the last ${job.keepLast}, and ${job.keepDaily} daily, ${job.keepWeekly} weekly and ${job.keepMonthly} monthly.
     ${job.verifyEveryDays ? `Verifies each backup every ${plural(job.verifyEveryDays, 'day')}.` : 'Never verifies its backups.'}
-    ${job.vms.length ? results(job.vms) : html`<span class="refusal">It selects no VM.</span>`}`,
+    ${job.vms.length ? results(job.vms) : html`<span class="refusal">It selects no VM.</span>`}
+    ${job.warnings?.map((text) => html`<div class="refusal">${explain(text)}</div>`)}`,
   operatesAllVms(me) ? html`
     ${button('Run now', { title: `Run ${job.name} now?`, text: 'Its VMs are backed up one at a time.', path: `backup-jobs/${job.name}/run` })}
     ${editJob(targets, [], job)}
-    ${button('Remove job', { title: `Remove ${job.name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `backup-jobs/${job.name}` })}` : nothing,
+    ${button('Remove job', { title: `Remove ${job.name}?`, text: `Existing backups are kept.${job.vms.length ? ` Its backups of ${plural(job.vms.length, 'VM')} end.` : ''}`, method: 'DELETE', path: `backup-jobs/${job.name}` })}` : nothing,
 );
 
 /** Failures are always shown. */
 function results(/** @type {VmResult[]} */ vms) {
   if (vms.length <= SHOWN) return vms.map(resultLine);
-  const failures = vms.filter(({ failed, copyFailed, verifyFailed, damaged, savedRemoved }) => failed || copyFailed || verifyFailed || damaged || savedRemoved);
+  const failures = vms.filter(({ saved, copied, failed, copyFailed, verifyFailed, damaged, savedRemoved }) =>
+    warningOf(saved?.remark ?? '') || copied?.pruningFailed || failed || copyFailed || verifyFailed || damaged || savedRemoved);
   return html`${failures.map(resultLine)}<details><summary>${vms.filter(({ saved, savedRemoved }) => saved && !savedRemoved).length} of ${plural(vms.length, 'VM')} saved</summary>
     ${vms.filter((vm) => !failures.includes(vm)).map(resultLine)}</details>`;
 }
 
+/** A remark names the server, any warnings, and what retention has removed. */
+const warningOf = (/** @type {string} */ remark) => remark.replace(/^On [\w-]+(: )?/, '').replace(/(^|; )removed [^;]*$/, '');
+
 const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
-  ${saved ? `saved ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}${verified ? `, due backups checked ${time(verified.ended)}` : ''}.
+  ${saved && !savedRemoved ? `saved ${time(saved.began)}` : saved ? `last run ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}${verified ? `, due backups checked ${time(verified.ended)}` : ''}.
+  ${saved && !savedRemoved && warningOf(saved.remark) ? html`<span class="refusal">Warning: ${explain(warningOf(saved.remark))}</span>` : nothing}
+  ${copied?.pruningFailed ? html`<span class="refusal">✕ Off site: ${explain(warningOf(copied.remark))}</span>` : nothing}
   ${failed ? html`<span class="refusal">✕ Failed: ${explain(failed.remark)}</span>` : nothing}
   ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${explain(copyFailed.remark)}</span>` : nothing}
   ${savedRemoved ? html`<span class="refusal">✕ That backup was removed</span>` : nothing}
@@ -87,6 +94,10 @@ const settingsButton = (kind, text, inputs, taken, existing) => button(existing 
   run: async ({ name, ...values }) => (taken.some((other) => other.name === name)
     ? { problem: { detail: `There is already a ${kind} named ${name}.`, hint: 'Choose another name.' } }
     : send('PUT', `backup-${kind}s/${encodeURIComponent(name)}`, given(values))),
+  result: (/** @type {(Target | Job)[]} */ all) => {
+    const isSaved = (/** @type {string} */ name) => (existing ? name === existing.name : taken.every((other) => other.name !== name));
+    return warnings(all.find(({ name }) => isSaved(name)));
+  },
 });
 
 /** @type {(taken: Target[], target?: Target) => unknown} */
@@ -108,4 +119,7 @@ const editJob = (targets, taken, job) => settingsButton('job', 'A new or changed
   { label: 'Keep weekly', name: 'keepWeekly', now: '4' },
   { label: 'Keep monthly', name: 'keepMonthly', now: '3' },
   { label: 'Days between verifications (0 for never)', name: 'verifyEveryDays', placeholder: '30' },
-], taken, job);
+], taken, job && withDefaultKeepLast(job));
+
+/** An empty field follows the interval, so that a job that becomes hourly still keeps a day. */
+const withDefaultKeepLast = (/** @type {Job} */ job) => ({ ...job, keepLast: job.keepLast === 24 / job.everyHours ? null : job.keepLast });

@@ -96,7 +96,7 @@ async function give(/** @type {SubmitEvent} */ event) {
   if (problem) document.querySelector('dialog .actions')?.scrollIntoView({ block: 'nearest' }); // The error is above them.
 }
 
-const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>
+export const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>
   (answer?.warnings?.length ? html`<p>Done, with warnings:</p>${answer.warnings.map((text) => html`<p>${explain(text)}</p>`)}` : null);
 
 function control(/** @type {Input} */ { name, now = '', choices, type, placeholder = '', isRequired, isFixed }) {

@@ -42,6 +42,12 @@ const REMEDIES = {
   'apply': page('Create VM', 'new'),
   'arm': onCluster('arm'),
   'backup': page('Backups', 'backups'),
+  'backup job acknowledge': (_, options) => act({
+    label: 'Acknowledge', title: 'Accept that the job skips these VMs?', text: 'They get no further alert.', path: `backup-jobs/${encodeURIComponent(options.split(' ')[3] ?? '')}/acknowledge`,
+  }),
+  'backup resume': (_, options) => act({
+    label: options.includes('--force') ? 'Resume anyway' : 'Resume backups', title: 'Resume backups?', text: 'Retention then removes older backups again.', path: `backups/resume?force=${options.includes('--force')}`,
+  }),
   'cluster encrypt': (_, options) => onCluster(options.includes('--off') ? 'endEncryption' : 'encrypt')('', ''),
   'cluster links': page('Cluster links', 'admin'),
   'cluster shutdown': onCluster('cancelShutdown'),

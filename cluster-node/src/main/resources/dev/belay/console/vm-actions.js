@@ -148,7 +148,7 @@ const diskEntries = (vm) => [
 
 const rename = (/** @type {Vm} */ { name, state }) => button('Rename', {
   title: `Rename ${name}`, inputs: [{ label: 'New name', name: 'to', now: name, isRequired: true }],
-  text: `${state === 'Stopped' ? '' : 'Shut the VM down first. '}It keeps its disks, hardware and backup schedule. Its backups and snapshots stay under the old name, on the Backups page.`,
+  text: `${state === 'Stopped' ? '' : 'Shut the VM down first. '}It keeps its disks, hardware, snapshots and backups.`,
   run: async ({ to }) => {
     const outcome = await send('POST', `vms/${name}/rename?${new URLSearchParams({ to })}`);
     // A change of the address would close the dialog with its warnings.

@@ -46,6 +46,7 @@ paths:
         - {name: of, in: query, description: Reuse the mirrored disks of the deleted VM with this name, schema: {$ref: '#/components/schemas/VmName'}}
         - {name: ifMissing, in: query, description: Succeed without changes if an identical VM already exists, schema: {type: boolean, default: false}}
         - {name: dryRun, in: query, description: 'Only validate the specification and check that a server can run it, ignoring name conflicts', schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/alone'}
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
       requestBody:
         required: true
@@ -72,6 +73,7 @@ paths:
       parameters:
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/alone'}
         - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
@@ -113,6 +115,7 @@ paths:
       parameters:
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/alone'}
         - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
@@ -140,6 +143,7 @@ paths:
       parameters:
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/alone'}
         - {$ref: '#/components/parameters/ifMatch'}
       requestBody:
         required: true
@@ -215,7 +219,7 @@ paths:
       x-role: operator
       summary: Rename a stopped VM
       description: >-
-        The VM keeps its disks, hardware and backup schedule. Its backups and snapshots stay under the old name, like those of a deleted VM.
+        The VM keeps its disks, hardware, snapshots, backups, jobs and schedule. Until an update from 0.4.0 is final, its backups and snapshots stay under the old name.
       parameters:
         - {name: to, in: query, description: 'The new name', required: true, schema: {$ref: '#/components/schemas/VmName'}}
       responses:
@@ -226,6 +230,61 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '422': {$ref: '#/components/responses/Unprocessable'}
         '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /vms/{name}/replace:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: replaceVm
+      x-role: operator
+      summary: Power off a VM, and replace its settings and mirrored disks
+      description: >-
+        The disks are created anew from the images in the specification, which usually comes from a backup's vm.json. This is a revert, so it can be undone. It discards pending changes. Every refusal comes before the power-off.
+      parameters:
+        - {name: start, in: query, description: Start the VM afterward, schema: {type: boolean, default: true}}
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Specification'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/Specification'}}
+      responses:
+        '202': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '204': {description: Validation passed (with dryRun)}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+
+  /plan:
+    post:
+      tags: [VMs]
+      operationId: planVms
+      x-role: operator
+      summary: Judge several creations, changes and deletions together
+      description: >-
+        Changes and reserves nothing. Checks memory, shared disks, MAC addresses, the start order and the VM limit after each step, and finds an order in which all steps pass. It asks no server, so also send a dry run of each VM with alone=true. The body may have 2 MiB.
+      parameters:
+        - {name: start, in: query, description: Whether new VMs will be started, schema: {type: boolean, default: true}}
+        - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Plan'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/Plan'}}
+      responses:
+        '200': {description: The result, content: {application/json: {schema: {$ref: '#/components/schemas/PlanResult'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         default: {$ref: '#/components/responses/Failure'}
 
   /vms/{name}/start:
@@ -685,6 +744,53 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-jobs/{name}/acknowledge:
+    parameters: [{name: name, in: path, required: true, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    post:
+      tags: [VMs]
+      operationId: acknowledgeBackupGaps
+      x-role: operator
+      summary: End the alert about the VMs that a job has lost or cannot back up
+      description: >-
+        The job may have been removed. Requires the operator role for all VMs.
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backups/resume:
+    post:
+      tags: [VMs]
+      operationId: resumeBackups
+      x-role: operator
+      summary: Resume the jobs and schedules that a recovery of the cluster has paused
+      description: >-
+        Requires the operator role for all VMs.
+      parameters:
+        - {name: force, in: query, description: Resume although some backups may be newer than the disks, schema: {type: boolean, default: false}}
+      responses:
+        '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupJob'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backups/owner:
+    get:
+      tags: [VMs]
+      operationId: findBackupOwner
+      x-role: viewer
+      summary: Find the VM to which a backup belongs, whatever its name is now
+      parameters:
+        - {name: vmId, in: query, required: true, description: The VM ID in the backup's backup.json, schema: {type: string}}
+      responses:
+        '200': {description: The VM, content: {application/json: {schema: {$ref: '#/components/schemas/BackupOwner'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
         default: {$ref: '#/components/responses/Failure'}
   /backups:
     get:
@@ -2384,6 +2490,7 @@ components:
   parameters:
     vm: {name: name, in: path, required: true, description: The VM name, schema: {$ref: '#/components/schemas/VmName'}}
     storage: {name: storage, in: query, description: 'Where the new disks go, as [DISK=]LOCATION separated by commas. LOCATION is mirrored, a directory on shared storage, rbd:POOL, or a blank LUN as lun:WWID. By default, a disk goes beside the shared disk of the same name that the original VM has, or is mirrored. Requires the operator role for all VMs', schema: {type: string, maxLength: 4096}}
+    alone: {name: alone, in: query, description: 'With dryRun: skip the checks against other VMs, which POST /plan makes', schema: {type: boolean, default: false}}
     previewOnly: {name: dryRun, in: query, description: 'Check the change and describe it, without making it', schema: {type: boolean, default: false}}
     ifMatch: {name: If-Match, in: header, description: 'Make the change only if the settings still have this ETag, which a dry run also returns', schema: {type: string}}
     account: {name: name, in: path, required: true, description: The user or token name, schema: {type: string}}
@@ -2642,12 +2749,13 @@ components:
         credentials: {type: string, maxLength: 200, description: The absolute path of a file on the servers with restic's environment. Required with a repository}
     BackupTarget:
       type: object
-      required: [name, directory, repository, credentials]
+      required: [name, directory, repository, credentials, warnings]
       properties:
         name: {type: string}
         directory: {type: string}
         repository: {type: string, nullable: true}
         credentials: {type: string, nullable: true}
+        warnings: {type: array, items: {type: string}, description: 'The servers that cannot write there, in the response to the request that saves the target'}
     BackupJobSettings:
       type: object
       required: [target]
@@ -2664,7 +2772,7 @@ components:
         verifyEveryDays: {type: integer, format: int32, minimum: 0, maximum: 365, default: 30, description: After how many days each backup is verified again. 0 means never}
     BackupJob:
       type: object
-      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms, verifyEveryDays]
+      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms, verifyEveryDays, warnings]
       properties:
         name: {type: string}
         target: {type: string}
@@ -2678,6 +2786,7 @@ components:
         keepMonthly: {type: integer, format: int32}
         vms: {type: array, items: {$ref: '#/components/schemas/BackupJobResult'}}
         verifyEveryDays: {type: integer, format: int32}
+        warnings: {type: array, items: {type: string}, description: 'The VMs that the job has lost or cannot back up, a tag that no VM has, or a pause'}
     BackupJobResult:
       type: object
       required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved]
@@ -2734,6 +2843,34 @@ components:
         vmId: {type: string, description: Tells its VM from others with the same name}
         detaches: {type: array, items: {type: string}, description: The disks that a revert to it would detach}
         sourceDoubt: {type: string, nullable: true, description: Why the disk copy that it was read from may have been wrong. Null for a trusted backup}
+    Plan:
+      type: object
+      properties:
+        vms: {type: array, items: {$ref: '#/components/schemas/Specification'}, description: The VMs to create or change}
+        delete: {type: array, items: {$ref: '#/components/schemas/VmName'}}
+        jobs: {type: array, items: {type: object, properties: {name: {type: string}, tag: {type: string, nullable: true}}}, description: 'The tags that backup jobs will have, for the warnings'}
+    PlanResult:
+      type: object
+      required: [order, refusals, warnings]
+      properties:
+        order: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: 'The VMs whose steps pass, in the order in which to send them'}
+        refusals: {type: array, items: {$ref: '#/components/schemas/PlanRefusal'}}
+        warnings: {type: array, items: {type: string}, description: The backups that would end}
+    PlanRefusal:
+      type: object
+      required: [vm, code, detail, hint]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        code: {type: string, description: As in a problem}
+        detail: {type: string}
+        hint: {type: string}
+    BackupOwner:
+      type: object
+      required: [vm, vmId, deleted]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        vmId: {type: string, description: Its first ID}
+        deleted: {type: string, nullable: true, format: date-time}
     DeletedVm:
       type: object
       required: [vm, vmId, deleted, directories]

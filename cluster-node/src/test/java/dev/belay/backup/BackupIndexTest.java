@@ -43,7 +43,7 @@ class BackupIndexTest {
     }
 
     private List<String> newestNames() throws IOException {
-        return BackupIndex.of(target).newestCandidatesFor("web").stream()
+        return BackupIndex.of(target).newestCandidatesFor("web", List.of()).stream()
                 .map(BackupDirectory::name)
                 .toList();
     }

@@ -2,6 +2,7 @@ package dev.belay.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.backup.BackupParameters;
 import dev.belay.model.BackupContext;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
@@ -12,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -221,5 +223,29 @@ class BackupSeriesTest {
                 .filter(line -> line.startsWith("syscr: "))
                 .mapToLong(line -> Long.parseLong(line.substring("syscr: ".length())))
                 .sum();
+    }
+
+    @Test
+    void renamedVmPrunesItsEarlierBackupsAndNotThoseOfItsFormerName() throws IOException {
+        backups.saveAndPrune("own", CONTEXT, 0);
+        backups.saveAndPrune("namesake", TestBackups.context("a", "web2", "daily"), 0);
+        var writer =
+                new BackupWriter(
+                        "shop",
+                        new BackupParameters(
+                                targetDirectory.resolve("new").toString(),
+                                TestBackups.SPEC.replace("web", "shop"),
+                                1,
+                                Set.of()),
+                        TestBackups.context("a", "shop1", "daily")
+                                .withEarlierVmIds(List.of("web1")));
+        writer.assignSequenceNumber();
+        Files.write(writer.imagePath("root"), TestBackups.header().array());
+        writer.complete(512, _ -> {});
+
+        var result = writer.prune(RemovalGuard.NONE, _ -> {});
+
+        assertThat(result.removed()).containsExactly("own");
+        assertThat(result.warnings()).isEmpty();
     }
 }

@@ -291,7 +291,8 @@ class DamagedBackupTest {
     /** Returns the last line that a server sends to the job. */
     private static ProgressLine verifyDue(Path directory) throws IOException {
         var request =
-                new VerificationRequest("a", new VmName("web"), "manual", directory.toString(), 30);
+                new VerificationRequest(
+                        "a", new VmName("web"), "manual", directory.toString(), 30, List.of());
         var lastLine = "";
         try (var job = new LocalBackupStore().verifyDue(request).toCompletableFuture().join()) {
             for (var line = job.read(); line.length > 0; line = job.read()) {
@@ -305,7 +306,8 @@ class DamagedBackupTest {
     private long verifyAfter(int days) throws IOException {
         verifiedBytes.set(0);
         var request =
-                new VerificationRequest("a", new VmName("web"), "manual", target.toString(), 30);
+                new VerificationRequest(
+                        "a", new VmName("web"), "manual", target.toString(), 30, List.of());
         assertThat(
                         ScheduledVerification.of(request)
                                 .verify(

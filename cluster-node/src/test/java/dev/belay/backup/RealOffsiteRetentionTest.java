@@ -53,7 +53,8 @@ class RealOffsiteRetentionTest {
                             backup.toString(),
                             repository,
                             1,
-                            new CalendarRetention(0, 0, 0, "UTC")),
+                            new CalendarRetention(0, 0, 0, "UTC"),
+                            "1"),
                     job);
         }
     }
@@ -74,5 +75,25 @@ class RealOffsiteRetentionTest {
                 .map(Restic.Snapshot::chain)
                 .containsExactly(List.of("web-1"), List.of("web-3"));
         assertThat(snapshots).map(Restic.Snapshot::isDoubtful).containsExactly(false, true);
+    }
+
+    @Test
+    void retentionCoversCopiesFromBeforeRestore() throws IOException {
+        var restic = new Restic(repository, () -> {});
+        restic.create();
+        var backups = new TestBackups(target);
+        backups.saveAndPrune("web-0", TestBackups.context("a", "unrelated", "job:all"), 0);
+        upload(target.resolve("web-0"));
+        upload(save("web-1", Optional.empty()));
+        backups.saveAndPrune(
+                "web-2",
+                TestBackups.context("a", "2", "job:all").withEarlierVmIds(List.of("1")),
+                0);
+
+        upload(target.resolve("web-2"));
+
+        assertThat(restic.snapshots())
+                .map(Restic.Snapshot::backup)
+                .containsExactly("web-0", "web-2");
     }
 }

@@ -8,6 +8,7 @@ import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.UnfinishedRenames;
 import dev.belay.cluster.lease.DurationHistogram;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.version.BuildVersion;
@@ -59,6 +60,8 @@ import dev.belay.decision.status.LogSize;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.OutdatedCopies;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -105,6 +108,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.node.Projections;
 import dev.belay.persistence.raft.codec.Query;
@@ -259,6 +263,7 @@ public final class FakeCluster
     private QemuInfo betaQemu = QEMU;
     private Instant now = START_TIME;
     public final BackupHistory backupHistory = new BackupHistory();
+    private final UnfinishedRenames renames = new UnfinishedRenames();
     private final Singletons singletons = new Singletons();
 
     /** Initializes dynamic membership, with alpha as the first member. */
@@ -474,6 +479,8 @@ public final class FakeCluster
                     vms.put(vm.value(), VmEventHandler.apply(previousState, event));
                     backupHistory.apply(new JournalFeed.Entry(0, "vm|" + vm, 0, event));
                     backupHistory.applyVmTransition(previousState, event, state(vm));
+                    renames.apply(vm, event);
+                    renames.applyCompletion(event);
                     feed.append("vm|" + vm, event);
                 }
                 if (shouldExecuteActions) {
@@ -980,6 +987,28 @@ public final class FakeCluster
     }
 
     @Override
+    public synchronized Map<VmName, VmState> statesByName() {
+        var states = new HashMap<VmName, VmState>();
+        vms.forEach((name, state) -> states.put(new VmName(name), state));
+        return states;
+    }
+
+    @Override
+    public Map<VmName, VmEvent.VmRenamed> unfinishedRenames() {
+        return renames.byOldName();
+    }
+
+    @Override
+    public List<DiskSpec> replacedDisks(VmName vm) {
+        return backupHistory.replacedDisks(vm);
+    }
+
+    @Override
+    public Optional<Vm> vmBeforeRevert(VmName vm) {
+        return backupHistory.vmBeforeRevert(vm);
+    }
+
+    @Override
     public OutdatedCopies outdatedCopies(VmName vm) {
         return OutdatedCopies.NONE;
     }
@@ -1093,6 +1122,10 @@ public final class FakeCluster
                             new ServerQueryHandler.SharedDisksInspected(
                                     new SharedDiskReport(
                                             List.of(), List.of(), List.of(), Duration.ZERO, true));
+                    case ServerQueryHandler.CheckBackupTarget(var directory, _) ->
+                            new ServerQueryHandler.BackupTargetChecked(
+                                    Optional.of(directory + " does not exist")
+                                            .filter(_ -> directory.contains("missing")));
                     case ServerQueryHandler.InspectDiskCopy _ ->
                             new ServerQueryHandler.DiskCopyInspected(DiskCopyStatus.MISSING);
                     case ServerQueryHandler.ListDisks _ when isAlpha ->

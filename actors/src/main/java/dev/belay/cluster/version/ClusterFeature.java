@@ -25,7 +25,16 @@ public enum ClusterFeature {
     DECLINED_COPIES(5),
 
     /** A server measures what lockstep would cost a guest. */
-    LOCKSTEP_FORECASTS(5);
+    LOCKSTEP_FORECASTS(5),
+
+    /** A VM that gets another name takes its disks, backups and history along. */
+    HANDOVER(5),
+
+    /** Backups are recorded under their VM's ID, and continue the series of its earlier IDs. */
+    BACKUP_LINEAGE(5),
+
+    /** A server checks a backup target before any job has run. */
+    TARGET_CHECKS(5);
 
     private final int version;
 

@@ -33,7 +33,7 @@ public record Attempts(
      * A timestamp that lies more than this far in the future comes from a wrong clock, and must not
      * delay backups.
      */
-    private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(5);
 
     static Attempts none(Instant since) {
         return new Attempts(since, Optional.empty(), Optional.empty(), 0);
@@ -52,7 +52,11 @@ public record Attempts(
     Instant dueAt(Instant now, UnaryOperator<Instant> schedule) {
         return lastSuccess
                 .filter(attempt -> hasPlausibleTime(attempt, now))
-                .map(attempt -> schedule.apply(attempt.startedAt()))
+                .map(attempt ->
+                        Collections.max(
+                                List.of(
+                                        schedule.apply(attempt.startedAt()),
+                                        since.isAfter(now) ? now : since)))
                 .orElse(since.isAfter(now) ? now : since);
     }
 

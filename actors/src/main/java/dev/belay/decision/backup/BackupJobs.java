@@ -15,17 +15,29 @@ import java.util.stream.Stream;
 /**
  * The cluster's backup targets and jobs. The jobs' results are in {@link JobResults}, because this
  * state must fit into one message.
+ *
+ * @param isPaused whether no job or daily schedule may run, because the cluster was recovered
  */
-public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
+public record BackupJobs(
+        List<NamedTarget> targets, List<ScheduledJob> jobs, @Since(5) boolean isPaused) {
     public static final BackupJobs NONE = new BackupJobs(List.of(), List.of());
-    static final int MAX_ENTRIES = 20;
+    public static final int MAX_ENTRIES = 20;
 
     public BackupJobs {
         targets = List.copyOf(targets);
         jobs = List.copyOf(jobs);
     }
 
+    public BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
+        this(targets, jobs, false);
+    }
+
     public sealed interface Input {}
+
+    /** Accepts that a job, which may have been removed, does not back up these VMs. */
+    public record AcknowledgeGaps(String job, List<VmName> vms) implements Input {}
+
+    public record ResumeBackups() implements Input {}
 
     public record SetBackupTarget(NamedTarget target) implements Input {}
 
@@ -68,7 +80,7 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
                     step.kind() == JobResults.Kind.VERIFICATION);
         }
 
-        JobResults.Step step() {
+        public JobResults.Step step() {
             var kind = offsite ? JobResults.Kind.OFFSITE_COPY : JobResults.Kind.BACKUP;
             return new JobResults.Step(vm, verification ? JobResults.Kind.VERIFICATION : kind);
         }
@@ -86,6 +98,13 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
     public record BackupJobRemoved(Instant at, String name) implements Event {}
 
     public record BackupJobAttempted(Instant at, JobAttempt result) implements Event {}
+
+    public record BackupGapsAcknowledged(Instant at, String job, List<VmName> vms)
+            implements Event {}
+
+    public record BackupsPaused(Instant at) implements Event {}
+
+    public record BackupsResumed(Instant at) implements Event {}
 
     public Optional<NamedTarget> findTarget(String name) {
         return targets.stream().filter(target -> target.name().equals(name)).findFirst();
@@ -126,6 +145,15 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
             case SetBackupJob(var job) -> Decision.accepted(new BackupJobScheduled(at, job));
             case RunBackupJob(var name) when findJob(name).isEmpty() ->
                     Decision.conflict(unknown("job", name));
+            case RunBackupJob _ when isPaused ->
+                    Decision.conflict(
+                            "Backups are paused since the cluster was recovered. Run: belay backup resume");
+            case ResumeBackups _ ->
+                    isPaused
+                            ? Decision.accepted(new BackupsResumed(at))
+                            : new Decision.Ignored<>("not paused");
+            case AcknowledgeGaps(var job, var vms) ->
+                    Decision.accepted(new BackupGapsAcknowledged(at, job, vms));
             case RunBackupJob(var name) ->
                     Decision.accepted(new BackupJobScheduled(at, findJob(name).orElseThrow()));
             case RemoveBackupJob(var name) when findJob(name).isEmpty() ->
@@ -166,6 +194,14 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
     }
 
     public BackupJobs apply(Event event) {
+        var changed = applyToLists(event);
+        return new BackupJobs(
+                changed.targets,
+                changed.jobs,
+                event instanceof BackupsPaused || (isPaused && !(event instanceof BackupsResumed)));
+    }
+
+    private BackupJobs applyToLists(Event event) {
         return switch (event) {
             case BackupTargetSet(_, var target) ->
                     new BackupJobs(
@@ -179,7 +215,11 @@ public record BackupJobs(List<NamedTarget> targets, List<ScheduledJob> jobs) {
             case BackupJobRemoved(_, var name) ->
                     new BackupJobs(
                             targets, replace(jobs, ScheduledJob::name, name, Stream.empty()));
-            case BackupJobAttempted _ -> this;
+            case BackupJobAttempted _,
+                    BackupGapsAcknowledged _,
+                    BackupsPaused _,
+                    BackupsResumed _ ->
+                    this;
         };
     }
 

@@ -3,6 +3,7 @@ package dev.belay.decision.backup;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.model.JournalEvent;
+import dev.belay.model.Since;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -27,8 +28,17 @@ public sealed interface BackupPlanEvent extends JournalEvent {
     record BackupAttempted(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt)
             implements BackupPlanEvent {}
 
-    /** A backup is complete, whether scheduled or manual. */
-    record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
+    /**
+     * A backup is complete, whether scheduled or manual.
+     *
+     * @param vmId empty before cluster version 5
+     */
+    record BackupStored(Instant at, VmName vm, StoredBackup backup, @Since(5) String vmId)
+            implements BackupPlanEvent {
+        public BackupStored(Instant at, VmName vm, StoredBackup backup) {
+            this(at, vm, backup, "");
+        }
+    }
 
     /**
      * The servers list other damaged backups of a VM than before.

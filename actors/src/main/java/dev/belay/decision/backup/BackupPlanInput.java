@@ -2,6 +2,7 @@ package dev.belay.decision.backup;
 
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
+import dev.belay.model.Since;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -43,7 +44,12 @@ public sealed interface BackupPlanInput {
      * Records the location of a completed backup, and the backups that the retention policy
      * removed.
      */
-    record RecordBackup(VmName vm, StoredBackup backup) implements BackupPlanInput {}
+    record RecordBackup(VmName vm, StoredBackup backup, @Since(5) String vmId)
+            implements BackupPlanInput {
+        public RecordBackup(VmName vm, StoredBackup backup) {
+            this(vm, backup, "");
+        }
+    }
 
     record RecordDamage(VmName vm, String vmId, List<BackupDamage> damage)
             implements BackupPlanInput {

@@ -41,8 +41,8 @@ public final class BackupPlanStateMachine {
                                     .formatted(MAX_PLANS));
             case PlanBackups(var vm, var schedule) ->
                     accepted(new BackupPlanChanged(at, vm, schedule));
-            case BackupPlanInput.RecordBackup(var vm, var backup) ->
-                    accepted(new BackupPlanEvent.BackupStored(at, vm, backup));
+            case BackupPlanInput.RecordBackup(var vm, var backup, var vmId) ->
+                    accepted(new BackupPlanEvent.BackupStored(at, vm, backup, vmId));
             case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.pending() ->
                     accepted(new BackupPlanEvent.SnapshotStarted(at, vm, snapshot));
             case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.failed() ->

@@ -1,5 +1,6 @@
 package dev.belay.decision.backup;
 
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -31,6 +32,14 @@ public final class BackupSources {
     /** Recognizes every result of {@link #backupImagePath}. */
     public static boolean isBackupImagePath(String path) {
         return path.startsWith(MARKED_ROOT) || path.matches(TIMESTAMPED_DIRECTORY + "/[^/]+");
+    }
+
+    /** Returns whether a restore or revert has given the disk its source image. */
+    public static boolean isFromBackup(DiskSpec disk) {
+        var path = imagePath(disk);
+        return disk.kind() == DiskKind.MIRRORED
+                && (path.startsWith(MARKED_ROOT)
+                        || (isBackupImagePath(path) && isImageNamedAfterDisk(disk)));
     }
 
     /**

@@ -51,12 +51,38 @@ public record JobResults(
                 : with(step, new Outcome(result.round(), attempts(step).with(result.attempt())));
     }
 
-    /** Clears the results of a VM that the job selects from now on. */
-    public JobResults restartedFor(VmName vm, Instant at) {
-        var none = new Outcome(round, Attempts.none(at));
-        return with(new Step(vm, Kind.BACKUP), none)
-                .with(new Step(vm, Kind.OFFSITE_COPY), none)
-                .with(new Step(vm, Kind.VERIFICATION), none);
+    /**
+     * For a VM that the job covers from now on, which has missed no run. Its results stay visible.
+     */
+    public JobResults dueFrom(VmName vm, Instant at) {
+        var results = this;
+        for (var kind : Kind.values()) {
+            var step = new Step(vm, kind);
+            var saved = attempts(step).lastSuccess();
+            // A run that was requested meanwhile stays due.
+            if (saved.isEmpty() || attemptsInRound(step).lastSuccess().isPresent()) {
+                results =
+                        results.with(
+                                step,
+                                new Outcome(round, new Attempts(at, saved, Optional.empty(), 0)));
+            }
+        }
+        return results;
+    }
+
+    public JobResults without(VmName vm) {
+        var changed = new HashMap<>(steps);
+        changed.keySet().removeIf(step -> step.vm().equals(vm));
+        return new JobResults(job, round, scheduledAt, Collections.unmodifiableMap(changed));
+    }
+
+    public JobResults renamed(VmName from, VmName to) {
+        var results = without(from);
+        for (var kind : Kind.values()) {
+            var outcome = steps.get(new Step(from, kind));
+            results = outcome == null ? results : results.with(new Step(to, kind), outcome);
+        }
+        return results;
     }
 
     private JobResults with(Step step, Outcome outcome) {

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
@@ -80,15 +81,29 @@ public final class Retention {
      */
     public static <B> Set<B> selectByCalendar(
             List<B> backups, CalendarRetention retention, Function<B, Instant> createdAt) {
+        return selectByCalendar(backups, retention, createdAt, (earlier, _) -> earlier);
+    }
+
+    /** Like {@link #selectByCalendar}, but keeps the last backup of each period. */
+    public static <B> Set<B> selectLastByCalendar(
+            List<B> backups, CalendarRetention retention, Function<B, Instant> createdAt) {
+        return selectByCalendar(backups, retention, createdAt, (_, later) -> later);
+    }
+
+    private static <B> Set<B> selectByCalendar(
+            List<B> backups,
+            CalendarRetention retention,
+            Function<B, Instant> createdAt,
+            BinaryOperator<B> choice) {
         var counts = List.of(retention.days(), retention.weeks(), retention.months());
         var kept = new HashSet<B>();
         for (int level = 0; level < counts.size(); level++) {
-            var firstByPeriod = new LinkedHashMap<LocalDate, B>();
+            var keptByPeriod = new LinkedHashMap<LocalDate, B>();
             for (var backup : backups) {
-                firstByPeriod.putIfAbsent(
-                        periodsOf(createdAt.apply(backup), retention).get(level), backup);
+                keptByPeriod.merge(
+                        periodsOf(createdAt.apply(backup), retention).get(level), backup, choice);
             }
-            firstByPeriod.sequencedValues().reversed().stream()
+            keptByPeriod.sequencedValues().reversed().stream()
                     .limit(counts.get(level))
                     .forEach(kept::add);
         }

@@ -1,6 +1,7 @@
 package dev.belay.decision.status;
 
 import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.JobResults;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.decision.vm.state.VmState;
@@ -33,9 +34,35 @@ public final class BackupJobConcerns {
             concern(results, JobResults.Kind.VERIFICATION, vms, now).ifPresent(concerns::add);
             if (jobs.findTarget(results.job().target()).flatMap(NamedTarget::offsite).isPresent()) {
                 concern(results, JobResults.Kind.OFFSITE_COPY, vms, now).ifPresent(concerns::add);
+                failedPruning(results, vms).ifPresent(concerns::add);
             }
         }
         return concerns;
+    }
+
+    private static Optional<Concern> failedPruning(
+            JobResults results, Collection<VmState.Present> vms) {
+        var job = results.job().name();
+        return vms.stream()
+                .filter(results.job()::covers)
+                .flatMap(vm ->
+                        results
+                                .attempts(
+                                        new JobResults.Step(
+                                                vm.name(), JobResults.Kind.OFFSITE_COPY))
+                                .lastSuccess()
+                                .stream())
+                .filter(BackupPlan.BackupAttempt::pruningFailed)
+                .findFirst()
+                .map(attempt ->
+                        Concern.notice(
+                                ID_PREFIX + job + "/pruning",
+                                Concern.Kind.BACKUP,
+                                "The backup job %s cannot remove old off-site copies"
+                                        .formatted(job),
+                                attempt.detail().replaceFirst("\\.?$", ".")
+                                        + " The repository keeps growing.",
+                                "Fix the cause. To retry now: belay backup job run " + job));
     }
 
     private static Optional<Concern> concern(

@@ -1,12 +1,15 @@
 package dev.belay.decision.status;
 
+import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.FailoverCapacity;
 import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -16,6 +19,7 @@ import dev.belay.decision.vm.state.VmState.Placing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
@@ -23,10 +27,11 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
- * Runs the VMs' real state machines on copies of their state, for what-if and the failover capacity
- * policy.
+ * Runs the VMs' real state machines on copies of their state, for what-if, dry runs and the
+ * failover capacity policy.
  */
 public final class VmSimulation {
     static final Comparator<Present> PLACEMENT_ORDER =
@@ -43,7 +48,7 @@ public final class VmSimulation {
         this.now = now;
     }
 
-    ClusterView view() {
+    public ClusterView view() {
         return simulatedView;
     }
 
@@ -120,11 +125,63 @@ public final class VmSimulation {
                 : next;
     }
 
+    /** Returns why the VM's entity would reject the request. */
+    public Optional<Decision.Rejected<VmEvent, VmAction>> findRejection(
+            VmState state, VmInput.Request request) {
+        return decide(state, request) instanceof Decision.Rejected<VmEvent, VmAction> rejected
+                ? Optional.of(rejected)
+                : Optional.empty();
+    }
+
+    private Decision<VmEvent, VmAction> decide(VmState state, VmInput input) {
+        return VmStateMachine.decide(
+                state, new VmDecisionContext(now, "what if", simulatedView), input);
+    }
+
+    /**
+     * Like {@link #applyInput}, but also completes the stop that the request begins, and with it a
+     * revert or a deletion. The servers' free memory follows.
+     */
+    public VmState completeRequest(VmState state, VmInput.Request request) {
+        var next = applyInput(state, request);
+        boolean stops =
+                request instanceof VmInput.Stop
+                        || request instanceof VmInput.Delete
+                        || request instanceof VmInput.Revert;
+        if (stops
+                && state instanceof Present before
+                && next instanceof Present stopping
+                && !stopping.vm().shouldRun()) {
+            ReplicaIds.current(before)
+                    .ifPresent(
+                            replica -> addFreeMemory(replica.server(), before.spec().memoryMiB()));
+            if (before instanceof VmState.Lockstep pair) {
+                addFreeMemory(
+                        pair.secondary().server(),
+                        PairEligibility.secondServerMemoryMiB(before.spec(), PairPurpose.LOCKSTEP));
+            }
+            var vm =
+                    stopping.vm()
+                            .withJobs(List.of())
+                            .withPeerState(
+                                    new Vm.PeerState(
+                                            Vm.PairingAttempts.NONE, Optional.empty(), List.of()));
+            next =
+                    stopping instanceof VmState.Stopped && !vm.deleting()
+                            ? stopping
+                            : applyInput(
+                                    new VmState.Waiting(vm, List.of()),
+                                    new VmInput.BackOffElapsed(vm.epoch()));
+        }
+        if (next instanceof Placing placing && !(state instanceof Placing)) {
+            addFreeMemory(placing.candidate(), -placing.spec().memoryMiB());
+        }
+        return next;
+    }
+
     public VmState applyInput(VmState state, VmInput input) {
         var next = state;
-        if (VmStateMachine.decide(
-                        state, new VmDecisionContext(now, "what if", simulatedView), input)
-                instanceof Accepted<VmEvent, ?>(var events, var _)) {
+        if (decide(state, input) instanceof Accepted<VmEvent, ?>(var events, var _)) {
             for (var event : events) {
                 next = VmEventHandler.apply(next, event);
             }
@@ -136,12 +193,17 @@ public final class VmSimulation {
     }
 
     private void releaseSecondary(VmState.Syncing sync) {
-        int reservedMiB = PairEligibility.secondServerMemoryMiB(sync.spec(), sync.purpose());
+        addFreeMemory(
+                sync.secondary().server(),
+                PairEligibility.secondServerMemoryMiB(sync.spec(), sync.purpose()));
+    }
+
+    private void addFreeMemory(ServerName name, int memoryMiB) {
         simulatedView
-                .server(sync.secondary().server())
+                .server(name)
                 .ifPresent(server ->
                         simulatedView =
                                 simulatedView.withServer(
-                                        server.withFreeMemory(server.freeMiB() + reservedMiB)));
+                                        server.withFreeMemory(server.freeMiB() + memoryMiB)));
     }
 }

@@ -158,4 +158,9 @@ public record DiskSpec(
         return new DiskSpec(
                 name, kind, Optional.empty(), "raw", sizeMiB, readOnly, bus, fastPath, preallocate);
     }
+
+    /** The path of a mirrored disk is only the image that it began with. */
+    public boolean isInSamePlaceAs(DiskSpec other) {
+        return kind == other.kind && (!writesToPath() || path.equals(other.path));
+    }
 }

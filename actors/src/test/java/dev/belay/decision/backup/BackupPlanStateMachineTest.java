@@ -11,6 +11,7 @@ import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
 import dev.belay.model.VmName;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
@@ -92,16 +93,14 @@ class BackupPlanStateMachineTest {
     void retriesWithBackoffButNoLaterThanScheduledTime() {
         recordAttempt(PLAN_CREATED_AT, false);
         assertThat(webPlan().needsAttention(PLAN_CREATED_AT)).isTrue();
-        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT))
-                .isEqualTo(berlinTime("2027-03-26T15:05"));
-        recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
-        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT))
-                .isEqualTo(berlinTime("2027-03-26T15:15"));
+        assertThat(nextRetry()).isEqualTo(berlinTime("2027-03-26T15:05"));
+        recordAttempt(nextRetry(), false);
+        assertThat(nextRetry()).isEqualTo(berlinTime("2027-03-26T15:15"));
         for (int retry = 0; retry < 6; retry++) {
-            recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
+            recordAttempt(nextRetry(), false);
         }
         var scheduledAt = berlinTime("2027-03-27T02:30");
-        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(scheduledAt);
+        assertThat(nextRetry()).isEqualTo(scheduledAt);
 
         recordAttempt(scheduledAt, true);
 
@@ -144,5 +143,16 @@ class BackupPlanStateMachineTest {
         assertThat(submit(PLAN_CREATED_AT, extraPlan)).isInstanceOf(Rejected.class);
         submit(PLAN_CREATED_AT, new PlanBackups(WEB, Optional.empty()));
         assertThat(submit(PLAN_CREATED_AT, extraPlan)).isInstanceOf(Accepted.class);
+    }
+
+    private Instant nextRetry() {
+        return webPlan().nextAttemptAt(webPlan().lastFailure().orElseThrow().endedAt());
+    }
+
+    @Test
+    void backupByClockThatWasHoursAheadPostponesNothing() {
+        recordAttempt(PLAN_CREATED_AT.plus(Duration.ofHours(9)), true);
+
+        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(PLAN_CREATED_AT);
     }
 }

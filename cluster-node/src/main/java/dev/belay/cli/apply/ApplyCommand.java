@@ -129,8 +129,10 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
         if (prune) {
             steps.addAll(planner.planDeletions());
         }
+        var ordered = planner.orderTogether(steps);
         requireNoErrors(session, planner.errors());
-        return steps;
+        planner.warnings().forEach(warning -> session.report("WARNING: " + warning));
+        return ordered;
     }
 
     private static void requireNoErrors(Session session, List<String> errors) {

@@ -2,6 +2,7 @@ package dev.belay.cli.apply;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.CliException;
@@ -10,6 +11,7 @@ import dev.belay.model.FieldError;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -33,6 +35,10 @@ final class Planner {
     private final Map<Definition.Kind, Map<String, JsonNode>> existing =
             new EnumMap<>(Definition.Kind.class);
     private final List<String> errors = new ArrayList<>();
+    private final List<String> warnings = new ArrayList<>();
+
+    /** Belay 0.4.0 cannot plan, so it checks each VM against the cluster as it is now. */
+    private final boolean canPlan;
 
     Planner(ApiClient client, List<Definition> definitions, VmOptions options)
             throws InterruptedException {
@@ -50,6 +56,82 @@ final class Planner {
             response.body().forEach(item -> byName.put(item.path("name").asText(), item));
             existing.put(kind, byName);
         }
+        canPlan = canPlan();
+    }
+
+    private boolean canPlan() throws InterruptedException {
+        try {
+            client.post(options.planPath(), ApiClient.MAPPER.createObjectNode());
+            return true;
+        } catch (CliException e) {
+            if (e.code().equals("unknown-path")) {
+                return false;
+            }
+            throw e;
+        }
+    }
+
+    private String dryRun(Definition.Kind kind, String path) {
+        return path
+                + (path.contains("?") ? "&" : "?")
+                + "dryRun=true"
+                + (canPlan && kind == Definition.Kind.VM ? "&alone=true" : "");
+    }
+
+    /** Has the cluster judge the VMs' steps together, and returns all steps in a possible order. */
+    List<Step> orderTogether(List<Step> steps) throws InterruptedException {
+        var vmSteps = new LinkedHashMap<String, Step>();
+        var request = ApiClient.MAPPER.createObjectNode();
+        for (var step : steps) {
+            if (step.kind() == Definition.Kind.BACKUP_JOB && step.action() != Step.Action.DELETE) {
+                request.withArrayProperty("jobs")
+                        .addObject()
+                        .put("name", step.name())
+                        .set("tag", step.body().get("tag"));
+            }
+            if (step.kind() == Definition.Kind.VM && step.action() != Step.Action.KEEP) {
+                vmSteps.put(step.name(), step);
+                if (step.action() == Step.Action.DELETE) {
+                    request.withArrayProperty("delete").add(step.name());
+                } else {
+                    request.withArrayProperty("vms").add(step.body());
+                }
+            }
+        }
+        if (!canPlan || request.isEmpty() || !errors.isEmpty()) {
+            return steps;
+        }
+        var plan = client.post(options.planPath(), request).body();
+        plan.path("warnings").forEach(warning -> warnings.add(warning.asText()));
+        for (var refusal : plan.path("refusals")) {
+            var name = refusal.path("vm").asText();
+            var location =
+                    definitions.stream()
+                            .filter(each ->
+                                    each.kind() == Definition.Kind.VM && each.name().equals(name))
+                            .map(each -> each.locationOf("name"))
+                            .findFirst()
+                            .orElse("--prune");
+            addError(location, refusal.path("detail").asText(), refusal.path("hint").asText());
+        }
+        var order =
+                plan.path("order").valueStream().map(name -> vmSteps.get(name.asText())).iterator();
+        return errors.isEmpty()
+                ? steps.stream()
+                        .map(step -> step.equals(vmSteps.get(step.name())) ? order.next() : step)
+                        .toList()
+                : steps;
+    }
+
+    private void addError(String location, String detail, String hint) {
+        errors.add(
+                location
+                        + ": "
+                        + (detail + " " + hint).replace(" Nothing was changed.", "").strip());
+    }
+
+    List<String> warnings() {
+        return List.copyOf(warnings);
     }
 
     List<String> errors() {
@@ -74,12 +156,10 @@ final class Planner {
                 }
                 e.faults().stream().map(definition::describe).forEach(errors::add);
                 if (e.faults().isEmpty()) {
-                    errors.add(
-                            definition.locationOf("name")
-                                    + ": "
-                                    + (e.getMessage() + " " + e.hint())
-                                            .replace(" Nothing was changed.", "")
-                                            .strip());
+                    addError(
+                            definition.locationOf("name"),
+                            String.valueOf(e.getMessage()),
+                            e.hint());
                 }
             }
             onChecked.run();
@@ -96,12 +176,16 @@ final class Planner {
         var content = Content.json(definition.body());
         var preview =
                 kind == Definition.Kind.VM && !exists
-                        ? client.send("POST", options.creationPath(true), content).body()
+                        ? client.send("POST", dryRun(kind, options.creationPath()), content).body()
                         : client.send(
                                         "PUT",
-                                        options.changePath(kind, definition.name(), true),
+                                        dryRun(kind, options.changePath(kind, definition.name())),
                                         content)
                                 .body();
+        if (kind == Definition.Kind.BACKUP_JOB && preview instanceof ObjectNode fields) {
+            // They are about today's VMs. The plan has those for the VMs in the files.
+            fields.remove("warnings");
+        }
         var target = definition.body().path("target").asText();
         if (kind == Definition.Kind.BACKUP_JOB
                 && !existingOf(Definition.Kind.BACKUP_TARGET).containsKey(target)
@@ -140,10 +224,20 @@ final class Planner {
                                         kind,
                                         name,
                                         MissingNode.getInstance(),
-                                        MissingNode.getInstance()));
+                                        previewOfDeletion(item)));
                     });
         }
         return steps;
+    }
+
+    private static JsonNode previewOfDeletion(JsonNode item) {
+        var preview = ApiClient.MAPPER.createObjectNode();
+        var vms = item.path("vms").findValuesAsText("vm");
+        if (!vms.isEmpty()) {
+            preview.putArray("warnings")
+                    .add("This ends its backups of %s.".formatted(String.join(", ", vms)));
+        }
+        return preview;
     }
 
     private Map<String, JsonNode> existingOf(Definition.Kind kind) {

@@ -27,6 +27,11 @@ record Step(Action action, Definition.Kind kind, String name, JsonNode body, Jso
         if (action == Action.CHANGE) {
             ChangeList.linesOfPreview(preview).forEach(line -> lines.add("  " + line));
         }
+        if (action == Action.CREATE
+                && kind == Definition.Kind.BACKUP_JOB
+                && !body.hasNonNull("zone")) {
+            lines.add("  Its times are in UTC, because it has no zone.");
+        }
         preview.path("warnings").forEach(warning -> lines.add("  WARNING: " + warning.asText()));
         return lines;
     }
@@ -53,10 +58,10 @@ record Step(Action action, Definition.Kind kind, String name, JsonNode body, Jso
             return client.sendWithoutBody("DELETE", kind.pathOf(name));
         }
         return kind == Definition.Kind.VM && action == Action.CREATE
-                ? client.post(options.creationPath(false), body)
+                ? client.post(options.creationPath(), body)
                 : client.send(
                         "PUT",
-                        options.changePath(kind, name, false),
+                        options.changePath(kind, name),
                         Content.json(body).onlyIfMatching(preview.path("etag").asText()));
     }
 }

@@ -9,6 +9,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** Implements {@code belay backup}. */
@@ -122,5 +123,18 @@ public final class BackupCommand extends ApiCommand {
         } else {
             TextTable.print(session.out(), rows, columns);
         }
+    }
+
+    @Command(description = "Resume the jobs and schedules that belay cluster recover has paused.")
+    int resume(
+            @Option(
+                            names = "--force",
+                            description =
+                                    "Resume although some backups may be newer than the disks")
+                    boolean force) {
+        return connection.run(session ->
+                session.printSummary(
+                        session.client().sendWithoutBody("POST", "/backups/resume?force=" + force),
+                        () -> "Backups are running."));
     }
 }

@@ -5,7 +5,9 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import java.util.List;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -13,7 +15,10 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
 /** Implements {@code belay backup job} and {@code belay backup jobs}. */
-@Command(name = "job", description = "Add, change, run or remove a backup job.")
+@Command(
+        name = "job",
+        description =
+                "Add, change, run or remove a backup job, or acknowledge the VMs that it skips.")
 @SuppressWarnings("NullAway.Init") // picocli sets the parent.
 final class BackupJobCommand {
     private static final String RESULTS_HINT = "For the results: belay backup jobs";
@@ -42,6 +47,7 @@ final class BackupJobCommand {
                             "%s%nIt selects %d VM(s) now. %s"
                                     .formatted(
                                             describe(job), job.path("vms").size(), RESULTS_HINT));
+            session.reportWarnings(job);
         });
     }
 
@@ -55,10 +61,38 @@ final class BackupJobCommand {
 
     @Command(aliases = "rm", description = "Remove a job. Its backups are kept.")
     int remove(@Parameters(paramLabel = "<name>", description = "Job name") String name) {
+        return parent.connection.run(session -> {
+            var before = session.client().get("/backup-jobs").body();
+            var response = session.client().sendWithoutBody("DELETE", path(name));
+            session.printSummary(
+                    response, () -> "Removed the job %s. Its backups are kept.".formatted(name));
+            var lost = new TreeSet<>(vmsOf(before));
+            vmsOf(response.body()).forEach(lost::remove);
+            if (!lost.isEmpty()) {
+                session.report(
+                        "WARNING: No job backs up %s now. If that is intended: belay backup job acknowledge %s"
+                                .formatted(String.join(", ", lost), name));
+            }
+        });
+    }
+
+    private static List<String> vmsOf(JsonNode jobs) {
+        return jobs.valueStream()
+                .flatMap(job -> job.path("vms").valueStream())
+                .filter(vm -> vm.hasNonNull("saved") || vm.hasNonNull("next"))
+                .map(vm -> vm.path("vm").asText())
+                .toList();
+    }
+
+    @Command(description = "End the alert about the VMs that a job has lost or cannot back up.")
+    int acknowledge(
+            @Parameters(paramLabel = "<name>", description = "Job name, even of a removed job")
+                    String name) {
         return parent.connection.run(session ->
                 session.printSummary(
-                        session.client().sendWithoutBody("DELETE", path(name)),
-                        () -> "Removed the job %s. Its backups are kept.".formatted(name)));
+                        session.client().sendWithoutBody("POST", path(name) + "/acknowledge"),
+                        () ->
+                                "Acknowledged. To list the VMs without regular backups: belay backup missing"));
     }
 
     @Command(name = "list", aliases = "ls", hidden = true)
@@ -81,6 +115,7 @@ final class BackupJobCommand {
 
     private static void print(Session session, JsonNode job) {
         session.println(describe(job));
+        job.path("warnings").forEach(warning -> session.println("WARNING: " + warning.asText()));
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var vm : job.path("vms")) {
             var note =

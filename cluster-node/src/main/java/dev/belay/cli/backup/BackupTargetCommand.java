@@ -39,15 +39,17 @@ final class BackupTargetCommand {
         repository.ifPresent(location -> body.put("repository", location));
         credentials.ifPresent(file -> body.put("credentials", file));
         return parent.connection.run(session -> {
+            var response = session.client().send("PUT", path(name), ApiClient.Content.json(body));
             session.printSummary(
-                    session.client().send("PUT", path(name), ApiClient.Content.json(body)),
+                    response,
                     () ->
-                            "Saved the target %1$s, %2$s. The servers check it only when a job runs. To add one: belay backup job set <name> --target %1$s --all"
+                            "Saved the target %1$s, %2$s. To add a job: belay backup job set <name> --target %1$s --all"
                                     .formatted(
                                             name,
                                             repository
                                                     .map("with an off-site copy in %s"::formatted)
                                                     .orElse("without an off-site copy")));
+            response.body().forEach(session::reportWarnings);
             credentials.ifPresent(file ->
                     session.report(
                             "Keep a copy of %s outside this cluster. Without its password, nobody can restore the off-site copies."

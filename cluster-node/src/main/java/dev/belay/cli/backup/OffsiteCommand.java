@@ -1,5 +1,6 @@
 package dev.belay.cli.backup;
 
+import dev.belay.backup.OffsiteCatalog;
 import dev.belay.backup.OffsiteDownload;
 import dev.belay.backup.Restic;
 import dev.belay.cli.client.ApiClient;
@@ -13,7 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
-import java.util.Comparator;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -67,19 +68,32 @@ final class OffsiteCommand {
                 });
     }
 
-    @Command(aliases = "ls", description = "List the backups in a repository, oldest first.")
+    @Command(
+            aliases = "ls",
+            description = "List the backups in a repository, VM by VM and oldest first.")
     int list(@Mixin RepositoryOptions options) {
         return run(
                 options,
                 (session, restic) -> {
                     restic.connect();
                     var rows = ApiClient.MAPPER.createArrayNode();
-                    restic.snapshots()
+                    var catalog = new OffsiteCatalog(restic.snapshots());
+                    catalog.copies()
                             .forEach(snapshot ->
                                     rows.addObject()
                                             .put("vm", snapshot.vm())
                                             .put("backup", snapshot.backup())
                                             .put("doubtful", snapshot.isDoubtful())
+                                            .put(
+                                                    "vmId",
+                                                    OffsiteCatalog.shorten(
+                                                            catalog.vmIdOf(snapshot)))
+                                            .put(
+                                                    "cluster",
+                                                    snapshot.cluster()
+                                                            .map(OffsiteCatalog::shorten)
+                                                            .orElse(null))
+                                            .put("id", OffsiteCatalog.shorten(snapshot.id()))
                                             .put(
                                                     "copied",
                                                     snapshot.copiedAt()
@@ -95,7 +109,10 @@ final class OffsiteCommand {
                                 "vm",
                                 "backup",
                                 "copied",
-                                "doubtful");
+                                "doubtful",
+                                "vmId",
+                                "cluster",
+                                "id");
                     }
                 });
     }
@@ -106,7 +123,8 @@ final class OffsiteCommand {
     int fetch(
             @Parameters(
                             paramLabel = "<name>",
-                            description = "A backup, or a VM for its newest backup")
+                            description =
+                                    "The name or ID of a backup, or of a VM for its newest backup")
                     String name,
             @Option(
                             names = "--to",
@@ -125,17 +143,7 @@ final class OffsiteCommand {
                                 "Create it, or use sudo.");
                     }
                     restic.connect();
-                    var snapshot =
-                            restic.snapshots().stream()
-                                    .filter(candidate ->
-                                            name.equals(candidate.vm())
-                                                    || name.equals(candidate.backup()))
-                                    .max(Comparator.comparing(Restic.Snapshot::backup))
-                                    .orElseThrow(() ->
-                                            new CliException(
-                                                    "The repository has no VM or backup '%s'."
-                                                            .formatted(name),
-                                                    "List them: belay backup offsite list"));
+                    var snapshot = requireSingleMatch(new OffsiteCatalog(restic.snapshots()), name);
                     activity = "downloading " + snapshot.backup();
                     session.report(startedAt.elapsed(), activity);
                     var backup =
@@ -153,6 +161,32 @@ final class OffsiteCommand {
                                     : "Fetched and verified. To restore it: belay vm restore "
                                             + Tool.shellQuote(backup));
                 });
+    }
+
+    static Restic.Snapshot requireSingleMatch(OffsiteCatalog catalog, String name) {
+        var matches = catalog.find(name);
+        if (matches.isEmpty()) {
+            throw new CliException(
+                    "The repository has no VM or backup '%s'.".formatted(name),
+                    "List them: belay backup offsite list");
+        }
+        if (matches.size() > 1) {
+            throw new CliException(
+                    "'%s' matches %d different VMs. Nothing was fetched."
+                            .formatted(name, matches.size()),
+                    matches.stream()
+                            .map(copy ->
+                                    "%s for %s (VM %s, cluster %s)"
+                                            .formatted(
+                                                    OffsiteCatalog.shorten(copy.id()),
+                                                    copy.backup(),
+                                                    OffsiteCatalog.shorten(catalog.vmIdOf(copy)),
+                                                    copy.cluster()
+                                                            .map(OffsiteCatalog::shorten)
+                                                            .orElse("unknown")))
+                            .collect(Collectors.joining("; ", "Fetch one by its ID: ", ".")));
+        }
+        return matches.getFirst();
     }
 
     private int run(RepositoryOptions options, Action action) {

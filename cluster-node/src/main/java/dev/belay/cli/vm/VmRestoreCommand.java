@@ -57,7 +57,7 @@ final class VmRestoreCommand extends VmSubcommand {
     @Option(
             names = "--replace",
             description =
-                    "Power off and replace the existing VM. Its disks are kept (see belay vm disks)")
+                    "Power off the existing VM, and roll back its disks and settings. The old disks are kept (see belay vm revert --undo)")
     private boolean replace;
 
     @Option(
@@ -77,6 +77,9 @@ final class VmRestoreCommand extends VmSubcommand {
     @Mixin private final CapacityOverride override = new CapacityOverride();
     @Mixin private final WaitOptions waitOptions = new WaitOptions();
 
+    /** The current name of the backup's VM, if it has been renamed since. */
+    private Optional<String> renamedTo = Optional.empty();
+
     @Override
     public Integer call() {
         return run(this::restore);
@@ -92,6 +95,18 @@ final class VmRestoreCommand extends VmSubcommand {
             throw new CliException(
                     "There is no backup in %s: it has no vm.json.".formatted(backupPath),
                     "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
+        }
+        renamedTo = findRenamedVm(session, backup);
+        if (renamedTo.isPresent() && newName.isEmpty() && editedSpecFile.isEmpty()) {
+            if (!replace
+                    || session.client().getIfExists(ApiPaths.vm(backup.vmName())).isPresent()) {
+                throw new CliException(
+                        "This is a backup of the VM that is now named '%s'. Nothing was changed."
+                                .formatted(renamedTo.get()),
+                        "Add --replace --as %s to roll that VM back, or --as <name> to restore a second VM."
+                                .formatted(renamedTo.get()));
+            }
+            newName = renamedTo;
         }
         // Check for a name conflict first, because verifying the backup may take a long time.
         var name =
@@ -129,6 +144,18 @@ final class VmRestoreCommand extends VmSubcommand {
         }
     }
 
+    private static Optional<String> findRenamedVm(Session session, BackupDirectory backup)
+            throws InterruptedException {
+        var origin = backup.origin();
+        return origin.isEmpty()
+                ? Optional.empty()
+                : session.client()
+                        .getIfExists("/backups/owner?vmId=" + ApiPaths.encode(origin.get().vmId()))
+                        .filter(owner -> !owner.body().hasNonNull("deleted"))
+                        .map(owner -> owner.body().path("vm").asText())
+                        .filter(name -> !name.equals(backup.vmName()));
+    }
+
     private void verifyAndRestore(
             Session session, BackupDirectory backup, String name, boolean vmExists)
             throws IOException, InterruptedException {
@@ -141,21 +168,21 @@ final class VmRestoreCommand extends VmSubcommand {
                     "The backup was edited. Choose another one.");
         }
         checkServerFiles(session, savedSpec, backup);
-        var spec = writeSharedDisks(session, savedSpec, backup.vmName());
-        var apiPath = "/vms?start=" + !noStart;
-        Response response;
-        if (vmExists) {
-            createVm(session, "/vms?dryRun=true", spec);
-            if (backup.manifest().isEmpty()) {
-                ImageReadCheck.verify(backup, session.err());
-            }
-            response =
-                    new VmReplacement(session, name)
-                            .replaceWith(() -> createVm(session, apiPath, spec));
-        } else {
-            response = createVm(session, apiPath, spec);
+        if (vmExists && backup.manifest().isEmpty()) {
+            ImageReadCheck.verify(backup, session.err());
         }
-        session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
+        var spec = writeSharedDisks(session, savedSpec, renamedTo.orElseGet(backup::vmName));
+        var response =
+                createVm(
+                        session,
+                        (vmExists ? ApiPaths.vm(name) + "/replace" : "/vms") + "?start=" + !noStart,
+                        spec);
+        session.err()
+                .println(
+                        (vmExists
+                                        ? "Replaced %s with the backup %s."
+                                        : "Created %s from the backup %s.")
+                                .formatted(name, backup.path()));
         session.reportWarnings(response.body());
         if (noStart
                 && spec.path("disks").findValuesAsText("image").stream()
@@ -175,9 +202,9 @@ final class VmRestoreCommand extends VmSubcommand {
     /** A guest must not get to read a private file before the operator has seen its name. */
     private void checkServerFiles(Session session, ObjectNode spec, BackupDirectory backup)
             throws IOException, InterruptedException {
-        var originalName = backup.vmName();
+        var originalName = renamedTo.orElseGet(backup::vmName);
         var originalVm =
-                originalName.isBlank() || backup.isNamedAfterOtherVmThan(originalName)
+                originalName.isBlank() || backup.isNamedAfterOtherVmThan(backup.vmName())
                         ? ""
                         : session.client()
                                 .getIfExists(ApiPaths.vm(originalName))
@@ -286,6 +313,11 @@ final class VmRestoreCommand extends VmSubcommand {
         try {
             return session.client().post(override.addTo(apiPath), spec);
         } catch (CliException e) {
+            if (e.code().equals("unknown-path") && apiPath.contains("/replace?")) {
+                throw new CliException(
+                        "This node's version cannot replace a VM in one step. Nothing was changed.",
+                        "Select an updated node with --api, or delete the VM first.");
+            }
             if (e.code().equals("name-taken")) {
                 throw nameTakenError(spec.path("name").asText());
             }
@@ -381,7 +413,9 @@ final class VmRestoreCommand extends VmSubcommand {
                     "Edit a copy of the backup's vm.json, and keep the image of each mirrored disk.");
         }
 
-        newName.filter(name -> !name.equals(spec.path("name").asText()))
+        // A renamed VM still has the MAC addresses that its old name had.
+        boolean keepsIdentity = keepMacs || (renamedTo.isPresent() && renamedTo.equals(newName));
+        newName.filter(name -> renamedTo.isPresent() || !name.equals(spec.path("name").asText()))
                 .ifPresent(name -> {
                     var networkConfig =
                             spec.at("/cloudInit/networkConfig").asText().toLowerCase(Locale.ROOT);
@@ -389,12 +423,12 @@ final class VmRestoreCommand extends VmSubcommand {
                             !spec.at("/cloudInit/refreshNetwork").asBoolean()
                                     || spec.path("nics").findValuesAsText("mac").stream()
                                             .anyMatch(networkConfig::contains);
-                    if (!keepMacs && spec.hasNonNull("cloudInit") && mayBeBoundToMac) {
+                    if (!keepsIdentity && spec.hasNonNull("cloudInit") && mayBeBoundToMac) {
                         session.err()
                                 .println(
                                         "WARNING: This guest's network may be bound to its old MAC address. If it has no network, restore it with --keep-macs, or with -f and a new cloudInit.instance.");
                     }
-                    BackupDirectory.renameVmInSpec(spec, name, keepMacs);
+                    BackupDirectory.renameVmInSpec(spec, name, keepsIdentity);
                 });
         return spec;
     }

@@ -261,7 +261,10 @@ final class ClusterActivities {
                     case BackupJobs.BackupTargetRemoved(_, var name) ->
                             "Remove backup target " + name;
                     case BackupJobs.BackupJobRemoved(_, var name) -> "Remove backup job " + name;
-                    case BackupJobs.BackupJobAttempted _ -> "";
+                    case BackupJobs.BackupGapsAcknowledged(_, var job, _) ->
+                            "Acknowledge the VMs that backup job %s skips".formatted(job);
+                    case BackupJobs.BackupsResumed _ -> "Resume backups";
+                    case BackupJobs.BackupJobAttempted _, BackupJobs.BackupsPaused _ -> "";
                 });
     }
 

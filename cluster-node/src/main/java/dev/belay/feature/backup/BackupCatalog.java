@@ -22,6 +22,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 
 /**
  * Lists a VM's backups and snapshots. The list merges two sources: the files on the servers, and
@@ -33,7 +35,7 @@ public record BackupCatalog(
      * A VM that was recreated, for example from a backup, has several IDs. This limit ensures that
      * a query with those IDs fits into one cluster message.
      */
-    private static final int MAX_VM_IDS = 1000;
+    static final int MAX_VM_IDS = 1000;
 
     /** Whether a backup or snapshot can be read. */
     public enum State {
@@ -78,7 +80,32 @@ public record BackupCatalog(
 
     /** Lists the VM's backups and snapshots, newest first. */
     List<BackupView> list(BackupOwner owner) {
-        return merge(owner, queryServers(owner));
+        var replies = queryServers(owner);
+        var silent =
+                serverQueries.reachableServers().stream()
+                        .filter(server -> !replies.containsKey(server))
+                        .toList();
+        if (silent.isEmpty() || owner.targetDirectories().size() < 2) {
+            return merge(owner, replies);
+        }
+        // One target that hangs must not hide what the others hold.
+        var listed = new HashMap<>(replies);
+        HandlerGroup.mapInParallel(
+                        owner.targetDirectories(),
+                        target ->
+                                ask(owner, silent, List.of(target), ServerQueries.DEFAULT_TIMEOUT))
+                .forEach(partial ->
+                        partial.forEach((server, reply) ->
+                                listed.merge(
+                                        server,
+                                        reply,
+                                        (first, second) ->
+                                                new ServerQueryHandler.BackupsListed(
+                                                        Stream.concat(
+                                                                        first.backups().stream(),
+                                                                        second.backups().stream())
+                                                                .toList()))));
+        return merge(owner, listed, replies.keySet());
     }
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
@@ -87,24 +114,29 @@ public record BackupCatalog(
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(
             BackupOwner owner, Duration timeout) {
-        var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).toList();
-        var vmIdsText = reader.supports(ClusterFeature.VM_ID_LISTS) ? "" : String.join(" ", vmIds);
         Map<ServerName, ServerQueryHandler.BackupsListed> replies =
                 owner.targetDirectories().isEmpty()
                         ? Map.of()
-                        : HandlerGroup.await(
-                                serverQueries.askEach(
-                                        serverQueries.reachableServers(),
-                                        replyTo ->
-                                                new ServerQueryHandler.ListBackups(
-                                                        owner.vm(),
-                                                        vmIdsText,
-                                                        owner.targetDirectories(),
-                                                        replyTo,
-                                                        vmIds),
-                                        timeout));
+                        : ask(
+                                owner,
+                                serverQueries.reachableServers(),
+                                owner.targetDirectories(),
+                                timeout);
         damageRecorder().record(owner, replies);
         return replies;
+    }
+
+    private Map<ServerName, ServerQueryHandler.BackupsListed> ask(
+            BackupOwner owner, List<ServerName> servers, List<String> targets, Duration timeout) {
+        var vmIds = owner.vmIds().reversed().stream().limit(MAX_VM_IDS).toList();
+        var vmIdsText = reader.supports(ClusterFeature.VM_ID_LISTS) ? "" : String.join(" ", vmIds);
+        return HandlerGroup.await(
+                serverQueries.askEach(
+                        servers,
+                        replyTo ->
+                                new ServerQueryHandler.ListBackups(
+                                        owner.vm(), vmIdsText, targets, replyTo, vmIds),
+                        timeout));
     }
 
     DamageRecorder damageRecorder() {
@@ -113,6 +145,13 @@ public record BackupCatalog(
 
     List<BackupView> merge(
             BackupOwner owner, Map<ServerName, ServerQueryHandler.BackupsListed> replies) {
+        return merge(owner, replies, replies.keySet());
+    }
+
+    private List<BackupView> merge(
+            BackupOwner owner,
+            Map<ServerName, ServerQueryHandler.BackupsListed> replies,
+            Set<ServerName> respondingServers) {
         var serversByBackup = new HashMap<ListedBackup, List<ServerName>>();
         replies.forEach((server, reply) -> {
             for (var backup : reply.backups()) {
@@ -124,14 +163,32 @@ public record BackupCatalog(
                 (backup, serversWithAccess) -> views.add(toView(owner, backup, serversWithAccess)));
         for (var record : owner.snapshots()) {
             if (serversByBackup.keySet().stream().noneMatch(backup -> refersTo(record, backup))) {
-                views.add(toView(owner, record, stateWithoutFiles(record, replies.keySet())));
+                views.add(toView(owner, record, stateWithoutFiles(record, respondingServers)));
             }
         }
         views.sort(
                 Comparator.comparing(BackupView::created)
                         .reversed()
                         .thenComparing(backup -> backup.problem().isPresent()));
-        return views;
+        return inOrderOfLog(owner, views);
+    }
+
+    /** A clock may have been wrong, so it places only the backups that the log does not have. */
+    static List<BackupView> inOrderOfLog(BackupOwner owner, List<BackupView> newestFirst) {
+        var positions = new HashMap<String, Integer>();
+        owner.diskNamesByBackup().keySet().forEach(name -> positions.put(name, positions.size()));
+        ToIntFunction<BackupView> position =
+                view ->
+                        positions.getOrDefault(
+                                view.directory().substring(view.directory().lastIndexOf('/') + 1),
+                                -1);
+        var recorded =
+                newestFirst.stream()
+                        .sorted(Comparator.comparingInt(view -> -position.applyAsInt(view)))
+                        .iterator();
+        return newestFirst.stream()
+                .map(view -> position.applyAsInt(view) < 0 ? view : recorded.next())
+                .toList();
     }
 
     /**

@@ -1,12 +1,16 @@
 package dev.belay.feature.backup;
 
+import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.backup.JobResults;
 import dev.belay.decision.status.BackupDamageConcern;
+import dev.belay.decision.status.BackupGapConcerns;
 import dev.belay.decision.status.BackupJobConcerns;
 import dev.belay.decision.status.Concern;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.vm.BackupPins;
@@ -16,8 +20,10 @@ import dev.belay.http.TaskRegistry;
 import dev.belay.os.PeriodicTask;
 import java.time.Clock;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Wires up manual and scheduled backups. */
 public final class BackupFeature {
@@ -31,11 +37,14 @@ public final class BackupFeature {
                         node.servers(),
                         node.model().backupHistory(),
                         node.system());
+        var trackedStarter = withTaskTracking(backupStarter, node.tasks());
+        var backups = new RunningBackups();
         var scheduler =
                 new BackupScheduler(
                         node.reader(),
                         node.entities(),
-                        withTaskTracking(backupStarter, node.tasks()),
+                        trackedStarter,
+                        backups,
                         node.journal()::isLeader,
                         node.system(),
                         Clock.systemUTC());
@@ -48,13 +57,19 @@ public final class BackupFeature {
                         node.settings().self().name());
         var removalGuard = new LockingBackupRemovalGuard(node.reader(), node.entities());
         node.inspector().ifPresent(inspector -> inspector.backups().setRemovalGuard(removalGuard));
-        var jobBackups =
-                new JobRunner(
-                        node,
-                        withTaskTracking(backupStarter, node.tasks()),
-                        JobResults.Kind.BACKUP);
-        var offsiteCopies = new JobRunner(node, backupStarter, JobResults.Kind.OFFSITE_COPY);
-        var verifications = new JobRunner(node, backupStarter, JobResults.Kind.VERIFICATION);
+        var jobRunners =
+                Stream.of(JobResults.Kind.values())
+                        .map(kind ->
+                                new TargetRunners(
+                                        node,
+                                        target ->
+                                                new JobRunner(
+                                                        node,
+                                                        trackedStarter,
+                                                        backups,
+                                                        kind,
+                                                        target)))
+                        .toList();
         var damageScanner =
                 new DamageScanner(
                         history.owners(),
@@ -66,15 +81,11 @@ public final class BackupFeature {
         node.statusSources().addConcernSource(() -> jobConcerns(node));
         return new Feature(
                 api -> resources(api, backupStarter, history, snapshotRecorder),
+                new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll),
                 new PeriodicTask(
-                        "daily-backups",
-                        "run scheduled backups",
-                        () -> {
-                            scheduler.poll();
-                            jobBackups.poll();
-                        }),
-                new PeriodicTask("offsite-copies", "copy backups off site", offsiteCopies::poll),
-                new PeriodicTask("backup-verifications", "verify backups", verifications::poll),
+                        "backup-jobs",
+                        "run backup jobs",
+                        () -> jobRunners.forEach(TargetRunners::poll)),
                 damageScanner.task(),
                 new BackupReconciler(node, snapshotRecorder).task());
     }
@@ -92,14 +103,43 @@ public final class BackupFeature {
 
     /** A node that lags behind would report results that are long outdated. */
     private static List<Concern> jobConcerns(NodeContext node) {
-        var results = node.model().backupHistory().jobs().all();
-        return results.isEmpty() || !node.reader().isCaughtUp()
-                ? List.of()
-                : BackupJobConcerns.of(
-                        node.reader().state(Singletons.BACKUP_JOBS),
-                        results,
-                        node.reader().vms(),
-                        Instant.now());
+        return node.reader().isCaughtUp()
+                ? jobConcerns(node.reader(), node.model().backupHistory())
+                : List.of();
+    }
+
+    static List<Concern> jobConcerns(ClusterReader reader, BackupHistory history) {
+        var jobs = reader.state(Singletons.BACKUP_JOBS);
+        var vms = reader.vms();
+        if (jobs.isPaused()) {
+            return jobs.jobs().isEmpty() && reader.state(Singletons.BACKUP_PLANS).plans().isEmpty()
+                    ? List.of()
+                    : List.of(BackupGapConcerns.paused());
+        }
+        var allResults = history.jobs().all();
+        var concerns = new ArrayList<>(BackupJobConcerns.of(jobs, allResults, vms, Instant.now()));
+        if (reader.supports(ClusterFeature.BACKUP_LINEAGE)) {
+            // Only now can they be acknowledged.
+            concerns.addAll(BackupGapConcerns.ofGaps(history.gaps(jobs, vms)));
+        }
+        for (var results : allResults) {
+            BackupGapConcerns.ofUnusedTag(results.job(), vms).ifPresent(concerns::add);
+            var withoutBackup =
+                    vms.stream()
+                            .filter(results.job()::covers)
+                            .map(VmState.Present::name)
+                            .filter(vm ->
+                                    results.attempts(
+                                                            new JobResults.Step(
+                                                                    vm, JobResults.Kind.BACKUP))
+                                                    .lastSuccess()
+                                                    .isPresent()
+                                            && history.owners().lastBackupOf(vm).isEmpty())
+                            .toList();
+            BackupGapConcerns.ofRemovedBackups(results.job().name(), withoutBackup)
+                    .ifPresent(concerns::add);
+        }
+        return concerns;
     }
 
     private static BackupService withTaskTracking(BackupService backupService, TaskRegistry tasks) {
@@ -127,7 +167,7 @@ public final class BackupFeature {
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),
-                new BackupJobResource(api, history),
+                new BackupJobResource(api, history, catalog),
                 new BackupInventoryResource(api, catalog, history.owners()),
                 new BackupPinResource(new BackupPins(api)),
                 snapshotResource,

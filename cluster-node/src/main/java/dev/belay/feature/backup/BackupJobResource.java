@@ -1,28 +1,36 @@
 package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.Singletons;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.backup.Attempts;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.JobGap;
 import dev.belay.decision.backup.JobResults;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.decision.backup.ScheduledJob;
+import dev.belay.decision.status.BackupGapConcerns;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.EntityTag;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Json;
 import dev.belay.http.QueryParameters;
+import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import dev.belay.model.OffsiteRepository;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.server.ServerQueryHandler;
 import dev.belay.spec.BackupSettings;
 import dev.belay.spec.ChangePreview;
 import dev.belay.spec.FieldChange;
@@ -30,19 +38,23 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /backup-targets} and {@code /backup-jobs}. */
-public record BackupJobResource(ApiContext api, BackupHistory history) implements Resource {
+public record BackupJobResource(ApiContext api, BackupHistory history, BackupCatalog catalog)
+        implements Resource {
     public record TargetView(
             String name,
             String directory,
             Optional<String> repository,
-            Optional<String> credentials) {}
+            Optional<String> credentials,
+            List<String> warnings) {}
 
     public record JobView(
             String name,
@@ -56,7 +68,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
             int keepWeekly,
             int keepMonthly,
             List<VmResultView> vms,
-            int verifyEveryDays) {}
+            int verifyEveryDays,
+            List<String> warnings) {}
 
     /**
      * One VM's results in a job.
@@ -81,14 +94,19 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("listBackupTargets", request -> api.respondWith(targetViews(read(request))));
+        routes.on(
+                "listBackupTargets",
+                request -> api.respondWith(targetViews(read(request), _ -> List.of())));
         routes.onWithPathParameter("setBackupTarget", this::setTarget);
         routes.onWithPathParameter(
                 "removeBackupTarget",
                 (name, request) ->
                         changeTargets(
                                 request,
-                                new BackupJobs.RemoveBackupTarget(BackupJobParser.name(name))));
+                                new BackupJobs.RemoveBackupTarget(BackupJobParser.name(name)),
+                                _ -> List.of()));
+        routes.onWithPathParameter("acknowledgeBackupGaps", this::acknowledge);
+        routes.on("resumeBackups", this::resume);
         routes.on(
                 "listBackupJobs",
                 request -> api.respondWith(jobViews(read(request), Caller.of(request))));
@@ -122,12 +140,133 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                 EntityTag.isRequired(request)
                         ? new BackupJobs.ReplaceBackupTarget(existing, target)
                         : new BackupJobs.SetBackupTarget(target);
+        var warnings =
+                existing.equals(Optional.of(target))
+                        ? List.<String>of()
+                        : checkOnServers(target.directory());
         return preview(
                         request,
                         "Backup target '%s'".formatted(name),
                         existing.map(BackupSettings::of),
-                        BackupSettings.of(target))
-                .orElseGet(() -> changeTargets(request, input));
+                        BackupSettings.of(target),
+                        warnings)
+                .orElseGet(() ->
+                        changeTargets(
+                                request,
+                                input,
+                                each -> each.equals(target) ? warnings : List.of()));
+    }
+
+    /** These are only warnings, because the storage may be mounted later. */
+    private List<String> checkOnServers(String directory) {
+        var servers =
+                api.reader().supports(ClusterFeature.TARGET_CHECKS)
+                        ? api.servers().reachableServers()
+                        : List.<ServerName>of();
+        var replies =
+                HandlerGroup.await(
+                        api.servers()
+                                .<ServerQueryHandler.BackupTargetChecked>askEach(
+                                        servers,
+                                        replyTo ->
+                                                new ServerQueryHandler.CheckBackupTarget(
+                                                        directory, replyTo),
+                                        ServerQueries.DEFAULT_TIMEOUT));
+        var serversByProblem = new TreeMap<String, String>();
+        for (var server : servers) {
+            var problem =
+                    replies.containsKey(server)
+                            ? replies.get(server).problem()
+                            : Optional.of(directory + " is not responding");
+            problem.ifPresent(text ->
+                    serversByProblem.merge(
+                            text, server.value(), (first, next) -> first + ", " + next));
+        }
+        return serversByProblem.entrySet().stream()
+                .map(problem ->
+                        "Backups will fail on %s: %s"
+                                .formatted(
+                                        problem.getValue(),
+                                        ReplyAwaiter.asSentence(problem.getKey())))
+                .toList();
+    }
+
+    private HttpResponse acknowledge(String name, HttpRequest request) {
+        var job = BackupJobParser.name(name);
+        var vms =
+                history.gaps(read(request), api.reader().vms()).stream()
+                        .filter(gap -> gap.job().equals(job))
+                        .map(JobGap::vm)
+                        .toList();
+        if (vms.isEmpty()) {
+            throw SnapshotResource.conflict(
+                    "No backup job '%s' skips a VM.".formatted(job),
+                    "List the jobs: belay backup jobs");
+        }
+        return changeJobs(request, new BackupJobs.AcknowledgeGaps(job, vms));
+    }
+
+    private HttpResponse resume(HttpRequest request) {
+        boolean isForced = QueryParameters.parseAndValidate(request, "force").flag("force", false);
+        var caller = Caller.of(request);
+        BackupResource.requireAccessToAllVms(caller);
+        var later =
+                isForced || !api.state(Singletons.BACKUP_JOBS).isPaused()
+                        ? List.<String>of()
+                        : backupsUnknownToLog();
+        if (!later.isEmpty()) {
+            throw SnapshotResource.conflict(
+                    "These backups may be newer than the recovered disks: %s."
+                            .formatted(String.join(", ", later)),
+                    "Restore them, or copy them out of the reach of retention. Then run: belay backup resume --force");
+        }
+        return Responses.json(
+                200,
+                jobViews(
+                        api.submit(
+                                request,
+                                "resume backups",
+                                Singletons.BACKUP_JOBS,
+                                new BackupJobs.ResumeBackups()),
+                        caller));
+    }
+
+    /** Returns at most one backup of each VM. */
+    private List<String> backupsUnknownToLog() {
+        return history.owners().ownersWithBackups().stream()
+                .flatMap(owner -> backupUnknownToLog(owner).stream())
+                .sorted()
+                .toList();
+    }
+
+    /** A target that lists nothing may only be unmounted. */
+    private Optional<String> backupUnknownToLog(BackupOwner owner) {
+        var listed =
+                catalog.list(owner).stream()
+                        .filter(backup -> !backup.servers().isEmpty() && !backup.snapshot())
+                        .toList();
+        return listed.isEmpty() && owner.hasBackupBesidesSnapshots() && owner.deletedAt().isEmpty()
+                ? Optional.of("any of %s, whose targets cannot be read".formatted(owner.vm()))
+                : listed.stream()
+                        .map(BackupCatalog.BackupView::directory)
+                        .filter(directory -> !owner.hasBackup(directory))
+                        .findFirst();
+    }
+
+    private List<String> warnings(ScheduledJob job, BackupJobs state, Caller caller) {
+        var vms = api.reader().vms();
+        var gaps =
+                history.gaps(new BackupJobs(state.targets(), List.of(job)), vms).stream()
+                        .filter(gap -> gap.job().equals(job.name()) && caller.canAccess(gap.vm()))
+                        .map(JobGap::warning);
+        var concerns =
+                Stream.concat(
+                        BackupGapConcerns.ofUnusedTag(job, vms).stream(),
+                        Stream.of(BackupGapConcerns.paused()).filter(_ -> state.isPaused()));
+        return Stream.concat(
+                        gaps,
+                        concerns.map(concern -> concern.title() + ". " + concern.explanation()))
+                .toList();
     }
 
     private HttpResponse setJob(String name, HttpRequest request) {
@@ -145,13 +284,18 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                         request,
                         "Backup job '%s'".formatted(name),
                         existing.map(BackupSettings::of),
-                        BackupSettings.of(job))
+                        BackupSettings.of(job),
+                        warnings(job, api.state(Singletons.BACKUP_JOBS), Caller.of(request)))
                 .orElseGet(() -> changeJobs(request, input));
     }
 
     /** Checks If-Match, and returns the response to a dry run. */
     private static Optional<HttpResponse> preview(
-            HttpRequest request, String subject, Optional<JsonNode> existing, JsonNode requested) {
+            HttpRequest request,
+            String subject,
+            Optional<JsonNode> existing,
+            JsonNode requested,
+            List<String> warnings) {
         BackupResource.requireAccessToAllVms(Caller.of(request));
         var current = existing.orElseGet(Json.MAPPER::createObjectNode);
         var tag = EntityTag.of(current);
@@ -161,7 +305,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                                 tag.value(),
                                 FieldChange.between(current, requested),
                                 List.of(),
-                                List.of()))
+                                warnings))
                 .filter(_ ->
                         QueryParameters.parseAndValidate(request, ChangePreview.PARAMETER)
                                 .flag(ChangePreview.PARAMETER, false))
@@ -174,8 +318,12 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
         return RequestBody.read((HttpEntity.Strict) request.entity(), expectedFields, parser);
     }
 
-    private HttpResponse changeTargets(HttpRequest request, BackupJobs.Input input) {
-        return Responses.json(200, targetViews(submit(request, "change a backup target", input)));
+    private HttpResponse changeTargets(
+            HttpRequest request,
+            BackupJobs.Input input,
+            Function<NamedTarget, List<String>> warnings) {
+        return Responses.json(
+                200, targetViews(submit(request, "change a backup target", input), warnings));
     }
 
     private HttpResponse changeJobs(HttpRequest request, BackupJobs.Input input) {
@@ -191,22 +339,25 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
         return api.submit(request, description, Singletons.BACKUP_JOBS, input);
     }
 
-    private static List<TargetView> targetViews(BackupJobs state) {
+    private static List<TargetView> targetViews(
+            BackupJobs state, Function<NamedTarget, List<String>> warnings) {
         return state.targets().stream()
                 .map(target ->
                         new TargetView(
                                 target.name(),
                                 target.directory(),
                                 target.offsite().map(OffsiteRepository::location),
-                                target.offsite().map(OffsiteRepository::credentialsFile)))
+                                target.offsite().map(OffsiteRepository::credentialsFile),
+                                warnings.apply(target)))
                 .toList();
     }
 
     private List<JobView> jobViews(BackupJobs state, Caller caller) {
-        return state.jobs().stream().map(job -> jobView(job, state.targetOf(job), caller)).toList();
+        return state.jobs().stream().map(job -> jobView(job, state, caller)).toList();
     }
 
-    private JobView jobView(ScheduledJob job, NamedTarget target, Caller caller) {
+    private JobView jobView(ScheduledJob job, BackupJobs state, Caller caller) {
+        var target = state.targetOf(job);
         var results = history.jobs().find(job.name()).orElse(JobResults.of(job, Instant.now()));
         var vms =
                 api.reader().vms().stream()
@@ -227,14 +378,17 @@ public record BackupJobResource(ApiContext api, BackupHistory history) implement
                 retention.weeks(),
                 retention.months(),
                 vms,
-                job.verifyEveryDays());
+                job.verifyEveryDays(),
+                warnings(job, state, caller));
     }
 
     private VmResultView resultView(JobResults results, NamedTarget target, VmState.Present vm) {
         var step = new JobResults.Step(vm.name(), JobResults.Kind.BACKUP);
-        // Until a VM has run, any results belong to an earlier VM of that name.
         var backups =
-                Optional.of(results.attempts(step)).filter(_ -> vm.vm().diskHistory().hasVmRun());
+                Optional.of(results.attempts(step))
+                        .filter(attempts ->
+                                vm.vm().diskHistory().hasVmRun()
+                                        || attempts.lastSuccess().isPresent());
         var copies =
                 backups.flatMap(_ -> target.offsite())
                         .map(_ ->

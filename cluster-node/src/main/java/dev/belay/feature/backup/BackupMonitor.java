@@ -146,10 +146,12 @@ final class BackupMonitor {
             Optional<String> directory, String message, boolean pruningFailed) {
         return Optional.of(
                 new BackupAttempt(
-                        startedAt,
-                        clock.instant(),
-                        directory,
-                        message.substring(0, Math.min(message.length(), MAX_MESSAGE_LENGTH)),
-                        pruningFailed));
+                        startedAt, clock.instant(), directory, shorten(message), pruningFailed));
+    }
+
+    private static String shorten(String message) {
+        return message.length() <= MAX_MESSAGE_LENGTH
+                ? message
+                : message.substring(0, MAX_MESSAGE_LENGTH - 1).replaceFirst(" [^ ]*$", " ") + "…";
     }
 }

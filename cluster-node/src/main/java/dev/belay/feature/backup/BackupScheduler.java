@@ -27,6 +27,7 @@ final class BackupScheduler {
     private final ClusterReader reader;
     private final EntityRequests entities;
     private final BackupService backupService;
+    private final RunningBackups backups;
     private final BooleanSupplier isLeader;
     private final ActorSystem<?> system;
     private final Clock clock;
@@ -42,12 +43,14 @@ final class BackupScheduler {
             ClusterReader reader,
             EntityRequests entities,
             BackupService backupService,
+            RunningBackups backups,
             BooleanSupplier isLeader,
             ActorSystem<?> system,
             Clock clock) {
         this.reader = reader;
         this.entities = entities;
         this.backupService = backupService;
+        this.backups = backups;
         this.isLeader = isLeader;
         this.system = system;
         this.clock = clock;
@@ -58,6 +61,7 @@ final class BackupScheduler {
         unconfirmedResult = unconfirmedResult.filter(result -> result.isNotYetRecordedIn(plans));
         if (unconfirmedResult.isEmpty()
                 && !plans.plans().isEmpty()
+                && !reader.state(Singletons.BACKUP_JOBS).isPaused()
                 && isLeader.getAsBoolean()
                 && reader.isCaughtUp()) {
             var duePlan =
@@ -75,6 +79,7 @@ final class BackupScheduler {
         return reader.vms().stream()
                 .filter(vm ->
                         vm.name().equals(name)
+                                && backups.isFree(vm)
                                 && CompleteDiskCopies.isWorthTrying(vm, reader.view()))
                 .findFirst();
     }
@@ -85,21 +90,21 @@ final class BackupScheduler {
      */
     private Optional<RecordAttempt> runBackup(BackupPlan plan) throws InterruptedException {
         var vmState = findVmReadyForBackup(plan.vm());
-        if (vmState.isEmpty()) {
-            return Optional.empty();
-        }
+        return vmState.isEmpty()
+                ? Optional.empty()
+                : backups.runInTurn(plan.vm(), () -> runBackup(plan, vmState.get()));
+    }
+
+    private Optional<RecordAttempt> runBackup(BackupPlan plan, Present vm)
+            throws InterruptedException {
         var schedule = plan.schedule();
         var startedAt = clock.instant();
         var parameters =
                 BackupParametersFactory.create(
-                        reader,
-                        vmState.get().vm().spec(),
-                        schedule.directory(),
-                        schedule.keep(),
-                        startedAt);
+                        reader, vm.spec(), schedule.directory(), schedule.keep(), startedAt);
         LOG.info("starting daily backup of {} to {}", plan.vm(), parameters.directory());
         return new BackupMonitor(system, clock, startedAt, false, () -> shouldContinue(plan))
-                .awaitResult(backupService.start(vmState.get(), parameters, BackupOptions.DAILY))
+                .awaitResult(backupService.start(vm, parameters, BackupOptions.DAILY))
                 .map(attempt -> new RecordAttempt(plan.vm(), plan.createdAt(), attempt));
     }
 

@@ -73,7 +73,12 @@ record BackupStarter(
         var spec = state.spec();
         boolean isStopped = state instanceof VmState.Stopped;
         var diskCopies = CompleteDiskCopies.of(state, reader.view());
-        var historyContext = history.contextFor(spec, parameters.directory(), options);
+        var historyContext =
+                history.contextFor(spec, parameters.directory(), options)
+                        .map(context ->
+                                reader.supports(ClusterFeature.BACKUP_LINEAGE)
+                                        ? context.withEarlierVmIds(history.earlierIds(spec.name()))
+                                        : context);
         var refusal =
                 BackupParameters.unsupportedReason(spec)
                         .or(() -> BackupParameters.reasonToStopFirst(spec).filter(_ -> !isStopped))
@@ -171,7 +176,7 @@ record BackupStarter(
         for (var job : jobs) {
             var reply = recordDiskJob(job, send(job, extraTimeout));
             if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason, _))) {
-                return reply.map(progress -> recordOnCompletion(job.disks().vm(), progress));
+                return reply.map(progress -> recordOnCompletion(job, progress));
             }
             serversByRefusal.merge(
                     reason,
@@ -222,11 +227,11 @@ record BackupStarter(
 
     /** Records the completed backup in the cluster log before emitting the last progress line. */
     private Source<ProgressLine, ?> recordOnCompletion(
-            VmName vm, Source<ProgressLine, ?> progress) {
-        return progress.mapAsync(1, line -> recordIfDone(vm, line)).mapConcat(lines -> lines);
+            BackupJob job, Source<ProgressLine, ?> progress) {
+        return progress.mapAsync(1, line -> recordIfDone(job, line)).mapConcat(lines -> lines);
     }
 
-    private CompletionStage<List<ProgressLine>> recordIfDone(VmName vm, ProgressLine line) {
+    private CompletionStage<List<ProgressLine>> recordIfDone(BackupJob job, ProgressLine line) {
         if (!line.done()) {
             return CompletableFuture.completedFuture(List.of(line));
         }
@@ -237,9 +242,15 @@ record BackupStarter(
                         line.result().path("mountPoint").asText(),
                         line.result().path("fileSystem").asText(),
                         line.removedBackups());
+        // The name may belong to another VM by now.
+        var vmId =
+                job.context()
+                        .filter(_ -> reader.supports(ClusterFeature.BACKUP_LINEAGE))
+                        .map(BackupContext::vmId)
+                        .orElse("");
         return entities.request(
                         Singletons.BACKUP_PLANS,
-                        new BackupPlanInput.RecordBackup(vm, backup),
+                        new BackupPlanInput.RecordBackup(job.disks().vm(), backup, vmId),
                         Optional.empty())
                 .handle((_, failure) ->
                         failure == null

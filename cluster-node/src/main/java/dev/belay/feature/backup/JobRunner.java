@@ -37,24 +37,37 @@ import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Runs the backups, the off-site copies or the verifications of all jobs, one at a time, while this
- * node is the Raft leader. Each kind has its own runner, so that slow work delays no backup.
+ * Runs the backups, the off-site copies or the verifications of one target's jobs, one at a time,
+ * while this node is the Raft leader. Each kind has its own runner, so that slow work delays no
+ * backup.
  */
 final class JobRunner {
     private final NodeContext node;
     private final BackupService backupService;
+    private final RunningBackups backups;
+    private final String targetName;
     private final Kind kind;
     private final BackupJobHistory history;
 
     /** Kept until this node has read it back from the cluster log, or the work would run again. */
     private Optional<JobAttempt> unconfirmed = Optional.empty();
 
+    /** The IDs of the VM that {@link #unconfirmed} is about. Its name may go to another VM. */
+    private List<String> unconfirmedVmIds = List.of();
+
     private record DueWork(
             JobResults results, NamedTarget target, VmState.Present vm, Instant dueAt) {}
 
-    JobRunner(NodeContext node, BackupService backupService, Kind kind) {
+    JobRunner(
+            NodeContext node,
+            BackupService backupService,
+            RunningBackups backups,
+            Kind kind,
+            String targetName) {
         this.node = node;
         this.backupService = backupService;
+        this.backups = backups;
+        this.targetName = targetName;
         this.kind = kind;
         this.history = node.model().backupHistory().jobs();
     }
@@ -63,19 +76,22 @@ final class JobRunner {
         unconfirmed =
                 unconfirmed.filter(result ->
                         node.journal().isLeader()
+                                && isSameVm(result.vm())
                                 && history.find(result.job())
                                         .filter(results -> !results.contains(result))
                                         .isPresent());
         if (unconfirmed.isEmpty()
-                && !history.all().isEmpty()
+                && !node.reader().state(Singletons.BACKUP_JOBS).isPaused()
                 && node.journal().isLeader()
                 && node.reader().isCaughtUp()) {
             var work =
                     history.all().stream()
+                            .filter(results -> results.job().target().equals(targetName))
                             .flatMap(this::dueWork)
                             .min(Comparator.comparing(DueWork::dueAt));
             if (work.isPresent()) {
-                unconfirmed = run(work.get());
+                unconfirmedVmIds = vmIdsOf(work.get().vm().name());
+                unconfirmed = runInTurn(work.get()).filter(result -> isSameVm(result.vm()));
             }
         }
         if (unconfirmed.isPresent()) {
@@ -87,6 +103,20 @@ final class JobRunner {
                                             unconfirmed.get(),
                                             Optional.empty()));
         }
+    }
+
+    private List<String> vmIdsOf(VmName vm) {
+        return node.model().backupHistory().owners().idsOf(vm);
+    }
+
+    private boolean isSameVm(VmName vm) {
+        return vmIdsOf(vm).equals(unconfirmedVmIds);
+    }
+
+    private Optional<JobAttempt> runInTurn(DueWork work) throws InterruptedException {
+        return kind == Kind.BACKUP
+                ? backups.runInTurn(work.vm().name(), () -> run(work))
+                : run(work);
     }
 
     private Stream<DueWork> dueWork(JobResults results) {
@@ -122,7 +152,7 @@ final class JobRunner {
     /** A VM that is busy with a migration or another backup just waits, without an alert. */
     private boolean isReadyForBackup(VmState.Present vm) {
         return CompleteDiskCopies.isWorthTrying(vm, node.reader().view())
-                && vm.vm().jobs().isEmpty()
+                && backups.isFree(vm)
                 && DiskJobConflicts.jobRejectionReason(vm, node.reader().view()).isEmpty();
     }
 
@@ -191,7 +221,8 @@ final class JobRunner {
                         vm,
                         job.options().series(),
                         work.target().directory(),
-                        job.verifyEveryDays());
+                        job.verifyEveryDays(),
+                        vmIdsOf(vm).reversed().stream().limit(BackupCatalog.MAX_VM_IDS).toList());
         var attempts = new ArrayList<BackupAttempt>();
         for (var server : node.servers().reachableServers()) {
             var reply =
@@ -238,7 +269,10 @@ final class JobRunner {
                         work.results().uncopiedBackup(vm).orElseThrow(),
                         work.target().offsite().orElseThrow(),
                         job.keepLast(),
-                        job.retention());
+                        job.retention(),
+                        node.reader().supports(ClusterFeature.BACKUP_LINEAGE)
+                                ? vmIdsOf(vm).getFirst()
+                                : "");
         for (var server : node.servers().reachableServers()) {
             var reply =
                     start(

@@ -78,6 +78,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
             BackupOwner owner, StorageChoice storage, HttpRequest request) {
         var vm = owner.vm();
         return (server, spec, restoredBytes) -> {
+            // The backup may have one of the VM's former names.
+            spec.put("name", vm.value());
             var sharedDisks = new SharedDiskRestore(api, spec, storage, vm.value());
             VmRestorer.requireUnchangedPathsIfAdopted(requireSameVm(owner).spec(), sharedDisks);
             // The servers check the space for any disks that stay mirrored.
@@ -211,8 +213,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         var knownFiles = Stream.concat(owner.spec().files(), bootFiles).toList();
         return (server, spec, _) -> {
             var filesWarning = new ServerFiles(spec, knownFiles::contains).warning();
-            if (!name.equals(original)) {
-                BackupDirectory.renameVmInSpec(spec, name.value(), false);
+            // The backup may have one of the VM's former names.
+            if (!name.equals(original) || !name.value().equals(spec.path("name").asText())) {
+                BackupDirectory.renameVmInSpec(spec, name.value(), name.equals(original));
             }
             return new SharedDiskRestore(api, spec, storage, original.value())
                     .run(

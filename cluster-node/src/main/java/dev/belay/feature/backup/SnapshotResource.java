@@ -56,12 +56,16 @@ record SnapshotResource(
             @WireName("deleted") Instant deletedAt,
             List<String> directories) {}
 
+    /** The VM to which a backup belongs, under its latest name. */
+    record OwnerView(VmName vm, String vmId, Optional<Instant> deleted) {}
+
     @Override
     public void register(RouteTable routes) {
         routes.onWithPathParameter("listBackups", this::listBackups);
         routes.onWithPathParameter("removeBackup", this::remove);
         routes.onWithPathParameter("snapshotVm", this::takeSnapshot);
         routes.on("listDeletedVms", this::listDeletedVms);
+        routes.on("findBackupOwner", this::findBackupOwner);
     }
 
     /**
@@ -108,6 +112,20 @@ record SnapshotResource(
                         .filter(backup ->
                                 includeUnusable || backup.state() == BackupCatalog.State.SAVED)
                         .toList());
+    }
+
+    private HttpResponse findBackupOwner(HttpRequest request) {
+        var id = requiredParameter(QueryParameters.parseAndValidate(request, "vmId"), "vmId");
+        return api.respondWith(
+                owners.findById(id)
+                        .filter(owner -> Caller.of(request).canAccess(owner.vm()))
+                        .map(owner -> new OwnerView(owner.vm(), owner.id(), owner.deletedAt()))
+                        .orElseThrow(() ->
+                                new ProblemException(
+                                        Problem.Code.VM_NOT_FOUND,
+                                        "No VM has had the ID '%s'."
+                                                .formatted(QueryParameters.toDisplayText(id)),
+                                        "The backup may be from another cluster.")));
     }
 
     private HttpResponse listDeletedVms(HttpRequest request) {

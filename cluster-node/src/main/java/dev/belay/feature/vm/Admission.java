@@ -1,15 +1,10 @@
 package dev.belay.feature.vm;
 
-import static java.util.stream.Collectors.toSet;
-
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
-import dev.belay.decision.capacity.CapacityForecast;
 import dev.belay.decision.capacity.CapacityForecast.Shortfall;
 import dev.belay.decision.status.VmSimulation;
-import dev.belay.decision.vm.state.Vm;
-import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -17,21 +12,16 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
-import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
-import dev.belay.model.DesiredState;
-import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
@@ -83,36 +73,44 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
         }
     }
 
+    /** Leaves any other refusal to the VM's entity. */
     private void requireCapacityAfter(VmState state, VmInput.Request request) {
         if (new VmSimulation(api.reader().view(), Instant.now()).applyInput(state, request)
                 instanceof Present expected) {
-            requireCapacity(List.of(expected));
+            rehearsal().requireCapacity(List.of(expected));
         }
     }
 
-    void requireRoomToStart(Present state) {
-        requireNoShutdown();
-        if (isEnforced()) {
-            requireCapacityAfter(state, new VmInput.Start());
+    Rehearsal rehearsal() {
+        var rule = isEnforced() ? Rehearsal.CapacityRule.FAILOVER : Rehearsal.CapacityRule.RESTART;
+        return new Rehearsal(
+                api.reader(), caller, overridesCapacity ? Rehearsal.CapacityRule.NONE : rule);
+    }
+
+    /** Throws whatever any of the requests would meet, before the first one is sent. */
+    void rehearse(Rehearsal rehearsal, VmName vm, VmState state, List<VmInput.Request> requests) {
+        if (requests.stream().anyMatch(Admission::startsVm)) {
+            requireNoShutdown();
         }
+        rehearsal.run(vm, state, requests);
+    }
+
+    void rehearse(Present state, List<VmInput.Request> requests) {
+        rehearse(rehearsal(), state.name(), state, requests);
     }
 
     /** Checks new VMs together, so that a batch is refused before any of them exists. */
-    void requireRoomToStart(List<VmSpec> specs) {
-        var existing = api.reader().vms().stream().map(Present::name).collect(toSet());
-        var newVms =
-                specs.stream()
-                        .filter(spec -> !existing.contains(spec.name()))
-                        .<Present>map(spec ->
-                                new VmState.Waiting(
-                                        Vm.create(spec, DesiredState.RUNNING, Epoch.NONE),
-                                        List.of()))
-                        .toList();
-        if (!newVms.isEmpty()) {
-            requireNoShutdown();
-        }
-        if (isEnforced()) {
-            requireCapacity(newVms);
+    void rehearseStarts(List<VmSpec> specs) {
+        var rehearsal = rehearsal();
+        if (isEnforced() || api.state(Singletons.SHUTDOWN).keepsVmsStopped()) {
+            specs.stream()
+                    .filter(spec -> rehearsal.stateOf(spec.name()) instanceof VmState.Absent)
+                    .forEach(spec ->
+                            rehearse(
+                                    rehearsal,
+                                    spec.name(),
+                                    VmEventHandler.INITIAL_STATE,
+                                    List.of(new VmInput.Create(spec, true))));
         }
     }
 
@@ -160,29 +158,6 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
         }
     }
 
-    private void requireCapacity(List<Present> changedVms) {
-        var view = api.reader().view();
-        var before = api.reader().vms().stream().map(Admission::withLargestMemory).toList();
-        var after = new HashMap<VmName, Present>();
-        Stream.concat(before.stream(), changedVms.stream())
-                .forEach(state -> after.put(state.name(), withLargestMemory(state)));
-        var shortfalls = CapacityForecast.shortfalls(view, after.values());
-        var shortfall =
-                CapacityForecast.worsening(CapacityForecast.shortfalls(view, before), shortfalls);
-        if (shortfall.isPresent()) {
-            throw new ProblemException(
-                    Problem.Code.NO_FAILOVER_CAPACITY,
-                    "The failover capacity policy refuses this request. "
-                            + describe(shortfall.get(), caller)
-                            + (shortfalls.size() > 1
-                                    ? " In all, %d VMs would lack memory."
-                                            .formatted(shortfalls.size())
-                                    : "")
-                            + VmResource.NOTHING_CHANGED,
-                    "Stop or shrink a VM, or add memory. An admin can override the policy (command line: --override-capacity; API: overrideCapacity=true).");
-        }
-    }
-
     static String describe(Shortfall shortfall, Caller caller) {
         var vm = caller.describeVm(shortfall.vm());
         return shortfall
@@ -193,17 +168,5 @@ record Admission(ApiContext api, Caller caller, boolean overridesCapacity) {
                 .orElse(
                         "No server has room for %s, which lacks %d MiB of memory."
                                 .formatted(vm, shortfall.missingMiB()));
-    }
-
-    /** A reboot applies a pending change without asking again. */
-    private static Present withLargestMemory(Present state) {
-        int pendingMiB = state.vm().requestedSpec().memoryMiB();
-        return pendingMiB <= state.spec().memoryMiB()
-                ? state
-                : (Present)
-                        VmEventHandler.apply(
-                                state,
-                                new VmEvent.SpecChanged(
-                                        Instant.now(), state.spec().withMemoryMiB(pendingMiB)));
     }
 }

@@ -77,7 +77,8 @@ public record DiskFileView(
         if (state instanceof Present present && isOwnedBy(present, file)) {
             var vm = present.vm();
             boolean isAttached =
-                    vm.spec().disks().stream()
+                    vm.specs()
+                            .flatMap(spec -> spec.disks().stream())
                             .anyMatch(disk ->
                                     disk.kind() == DiskKind.MIRRORED
                                             && disk.name().equals(file.disk()));
@@ -110,10 +111,7 @@ public record DiskFileView(
         return orphanView(
                 server,
                 file,
-                switch (state) {
-                    case VmState.Absent absent -> absent.orphanedDisks();
-                    case Present present -> present.vm().diskHistory().orphanedDisks();
-                },
+                DiskFileOwners.orphansOf(state),
                 state instanceof Present
                         ? "Left by a revert (see vm revert --undo), restore, start from an outdated copy, choice of another copy, or deleted VM '%s'"
                         : "Orphaned by deleted VM '%s'");

@@ -4,6 +4,7 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -20,6 +21,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.replica.DiskFile;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -35,6 +37,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * servers, and includes files left by deleted VMs.
  */
 public record DiskResource(ApiContext api) implements Resource {
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
     private static final String LIST_DISKS_HINT =
             "List disk files: belay vm disks, or GET /api/v1/disks.";
 
@@ -74,7 +77,7 @@ public record DiskResource(ApiContext api) implements Resource {
         var query = QueryParameters.parseAndValidate(request, "server", "path");
         var server = requiredParameter(query, "server");
         var path = requiredParameter(query, "path");
-        var filesByServer = queryFiles();
+        var filesByServer = new VmQueries(api).storedDiskFiles();
         var file =
                 filesByServer.entrySet().stream()
                         .filter(entry -> entry.getKey().value().equals(server))
@@ -92,8 +95,7 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse removeFile(ServerName server, DiskFile file) {
-        var state = awaitCurrentVmState(startLookup(file.vm()));
-        var view = toView(server, file, state, Optional.empty());
+        var view = judgeForRemoval(server, file);
         if (!view.removable()) {
             throw removalRefusedError(view.explanation());
         }
@@ -102,6 +104,34 @@ public record DiskResource(ApiContext api) implements Resource {
             throw removalRefusedError(reason);
         });
         return Responses.json(200, view);
+    }
+
+    /** Only this node's copy of the cluster log shows to which VM a name has handed its disks. */
+    private DiskFileView judgeForRemoval(ServerName server, DiskFile stored) {
+        var file = new DiskFileOwners(api.reader()).asOwned(stored);
+        var state = awaitCurrentVmState(startLookup(file.vm()));
+        boolean isKnownHere =
+                state.isPresent()
+                        && HandlerGroup.pollUntil(
+                                CATCH_UP_TIMEOUT,
+                                () ->
+                                        disksOf(state.get())
+                                                .equals(
+                                                        disksOf(
+                                                                api.reader()
+                                                                        .statesByName()
+                                                                        .getOrDefault(
+                                                                                file.vm(),
+                                                                                VmEventHandler
+                                                                                        .INITIAL_STATE))));
+        var view = toView(server, file, state.filter(_ -> isKnownHere), Optional.empty());
+        return file.equals(new DiskFileOwners(api.reader()).asOwned(stored))
+                ? view
+                : toView(server, file, Optional.empty(), Optional.empty());
+    }
+
+    private static Object disksOf(VmState state) {
+        return state instanceof VmState.Present present ? present.vm().diskHistory() : state;
     }
 
     private Map<ServerName, List<DiskFile>> queryFiles() {
@@ -122,12 +152,14 @@ public record DiskResource(ApiContext api) implements Resource {
 
     private DiskFileView toView(
             ServerName server, DiskFile file, Optional<VmState> state, Optional<CopyCheck> check) {
-        return api.reader().vms().stream()
-                .map(VmState.Present::vm)
-                .filter(vm -> inheritsFile(vm.diskHistory(), file))
-                .findFirst()
-                .map(inheritingVm ->
-                        DiskFileView.reservedFor(server, file, inheritingVm.spec().name()))
+        return Optional.ofNullable(api.reader().unfinishedRenames().get(file.vm()))
+                .map(renamed -> renamed.spec().name())
+                .or(() ->
+                        api.reader().vms().stream()
+                                .filter(vm -> inheritsFile(vm.vm().diskHistory(), file))
+                                .map(VmState.Present::name)
+                                .findFirst())
+                .map(heir -> DiskFileView.reservedFor(server, file, heir))
                 .orElseGet(() -> DiskFileView.of(server, file, state, check));
     }
 

@@ -2,6 +2,7 @@ package dev.belay.feature.vm;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * The options that let a new VM reuse the mirrored disks of a deleted VM.
@@ -27,6 +29,7 @@ import java.util.regex.Pattern;
  * @param sourceVm the deleted VM's name; empty if it is the same as the new VM's name
  */
 record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> sourceVm) {
+    static final DiskReuse NONE = new DiskReuse(false, Optional.empty(), Optional.empty());
     static final String DISKS_PARAMETER = "disks";
     static final String SOURCE_VM_PARAMETER = "of";
     private static final Pattern EPOCH_PATTERN = Pattern.compile("e([0-9]{1,18})");
@@ -46,7 +49,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                     "Remove one of the two parameters.");
         }
         return switch (disksOption) {
-            case "new" -> new DiskReuse(false, Optional.empty(), Optional.empty());
+            case "new" -> NONE;
             case "kept" -> new DiskReuse(true, Optional.empty(), sourceVm);
             default ->
                     throw ProblemException.invalidParameter(
@@ -95,25 +98,37 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     }
 
     /**
-     * Returns the deleted VM's disks, except for those whose files are known to have been removed.
+     * Returns the deleted VM's disks, except for those whose files are known to have been removed,
+     * or that another VM is about to use.
      *
      * @param filesByServer the disk files on each server; servers that did not respond are absent
      */
     static VmInput.AvailableDisks findAvailable(
-            VmName vm, VmState state, Map<ServerName, List<DiskFile>> filesByServer) {
-        return switch (state) {
-            case VmState.Absent absent ->
-                    new VmInput.AvailableDisks(
-                            vm,
-                            absent.orphanedDisks().stream()
-                                    .filter(orphans -> mayStillExist(vm, orphans, filesByServer))
-                                    .toList());
-            case VmState.Present _ ->
-                    throw ProblemException.conflict(
-                            "VM '%s' still exists and needs its disks. Nothing was changed."
-                                    .formatted(vm),
-                            "Stop and delete it first (its disks are kept): belay vm delete " + vm);
-        };
+            VmName vm,
+            VmState state,
+            Map<ServerName, List<DiskFile>> filesByServer,
+            List<VmState.Present> existingVms) {
+        var inherited =
+                existingVms.stream()
+                        .flatMap(other -> other.vm().diskHistory().inheritance().stream())
+                        .collect(Collectors.toSet());
+        return new VmInput.AvailableDisks(
+                vm,
+                requireDeleted(vm, state).orphanedDisks().stream()
+                        .filter(orphans -> mayStillExist(vm, orphans, filesByServer))
+                        .filter(orphans ->
+                                !inherited.contains(
+                                        new DiskHistory.Inheritance(vm, orphans.epochs())))
+                        .toList());
+    }
+
+    static VmState.Absent requireDeleted(VmName vm, VmState state) {
+        if (state instanceof VmState.Absent absent) {
+            return absent;
+        }
+        throw ProblemException.conflict(
+                "VM '%s' still exists and needs its disks. Nothing was changed.".formatted(vm),
+                "Stop and delete it first (its disks are kept): belay vm delete " + vm);
     }
 
     /** Assumes that the files exist if a server with an up-to-date copy did not respond. */
@@ -138,6 +153,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                         .filter(orphans -> mayStillExist(present.name(), orphans, filesByServer))
                         .findFirst()
                         .filter(_ -> present.vm().diskHistory().inheritedEpochs().isEmpty())
+                        .filter(_ -> present.vm().diskHistory().formerNames().isEmpty())
                         .map(orphans -> unusedDisksWarning(present.spec(), orphans))
                 : Optional.empty();
     }

@@ -39,7 +39,8 @@ final class SpecDifferences {
         compare(
                 "",
                 SpecFields.toJson(existing),
-                SpecFields.toJson(fillDefaults(requested, existing)),
+                SpecFields.toJson(
+                        fillDefaults(RestoredDisks.keepIn(requested, existing), existing)),
                 differences);
         return differences;
     }

@@ -1,16 +1,15 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.Decision;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.JobGap;
 import dev.belay.decision.vm.lifecycle.ChangeSplitter;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
-import dev.belay.decision.vm.lifecycle.VmDecisionContext;
-import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.DeviceIdentity;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.entity.Reply;
 import dev.belay.http.EntityTag;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
@@ -32,7 +31,6 @@ import dev.belay.spec.FieldChange;
 import dev.belay.spec.HealthCheckSection;
 import dev.belay.spec.SpecFields;
 import dev.belay.spec.SpecReader;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -46,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * Changes the specification of an existing VM. The changed specification is validated like that of
  * a new VM.
  */
-record VmChangeHandler(VmCreationHandler creationHandler) {
+record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> admission) {
     /**
      * A parsed request body.
      *
@@ -60,7 +58,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
          */
         VmSpec applyTo(VmSpec current) {
             var disks =
-                    spec.disks().stream()
+                    RestoredDisks.keepIn(spec, current).disks().stream()
                             .map(disk ->
                                     current.disks().stream()
                                             .filter(_ -> disk.format().isEmpty())
@@ -86,7 +84,10 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     static ChangeRequest parseRequest(HttpRequest request) {
-        var body = (HttpEntity.Strict) request.entity();
+        return parseRequest((HttpEntity.Strict) request.entity());
+    }
+
+    static ChangeRequest parseRequest(HttpEntity.Strict body) {
         var parsed = SpecBody.parse(body);
         if (parsed.specs().size() != 1) {
             throw new ProblemException(
@@ -137,13 +138,15 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     /** Checks the change like {@link #apply}, and describes it instead of making it. */
     HttpResponse preview(Present state, VmSpec requested) {
         var validated = validate(state, requested);
-        var context =
-                new VmDecisionContext(Instant.now(), "preview", creationHandler.reader().view());
-        if (VmStateMachine.decide(state, context, toRequest(state, validated.spec()))
-                instanceof Decision.Rejected<?, ?>(var reason, var message)) {
-            throw new ProblemException(
-                    VmResource.toProblem(state.name(), new Reply.Refused<>(reason, message)));
-        }
+        var rehearsal =
+                admission
+                        .map(Admission::rehearsal)
+                        .orElseGet(() ->
+                                new Rehearsal(
+                                        creationHandler.reader(),
+                                        creationHandler.caller(),
+                                        Rehearsal.CapacityRule.NONE));
+        rehearsal.run(state.name(), state, List.of(toRequest(state, validated.spec())));
         var changes = FieldChange.between(state.vm().requestedSpec(), validated.spec());
         var pendingFields =
                 FieldChange.between(
@@ -168,7 +171,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         return EntityTag.of(SpecFields.toJson(state.vm().requestedSpec()));
     }
 
-    private static VmInput.Request toRequest(Present state, VmSpec spec) {
+    static VmInput.Request toRequest(Present state, VmSpec spec) {
         return new VmInput.ChangeOrDefer(spec, state.vm().requestedSpec());
     }
 
@@ -185,6 +188,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                     throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, List.of(error));
                 });
         var current = state.vm().requestedSpec();
+        RestoredDisks.rejectReturnToReplacedDisks(
+                requested, current, creationHandler.reader().replacedDisks(state.name()));
         var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!newSpec.startAfter().equals(current.startAfter())) {
             creationHandler.rejectCircularStartOrder(newSpec, List.of());
@@ -199,8 +204,41 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                     .checkResize(state.vm(), withoutUnneededImages(state.vm(), immediate));
         }
         warnings.addAll(validated.warnings());
+        // A dry run of the VM alone has no admission, and leaves the jobs to its plan.
+        var reader = creationHandler.reader();
+        var jobs = admission.isPresent() ? reader.state(Singletons.BACKUP_JOBS) : BackupJobs.NONE;
+        warnings.addAll(
+                JobGap.warnings(
+                        jobs, reader.state(Singletons.BACKUP_PLANS), current, validated.spec()));
+        restartWarning(state, validated.spec()).ifPresent(warnings::add);
         return ReplacedDisks.withReusedNameWarnings(
                 state.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
+    }
+
+    private Optional<String> restartWarning(Present state, VmSpec spec) {
+        if (ReplicaIds.current(state).isEmpty()
+                || spec.memoryMiB() <= state.spec().memoryMiB()
+                || spec.equals(state.vm().requestedSpec())) {
+            return Optional.empty();
+        }
+        try {
+            new Rehearsal(
+                            creationHandler.reader(),
+                            creationHandler.caller(),
+                            Rehearsal.CapacityRule.RESTART)
+                    .run(
+                            state.name(),
+                            state,
+                            List.of(
+                                    toRequest(state, spec),
+                                    new VmInput.Stop(true),
+                                    new VmInput.Start()));
+            return Optional.empty();
+        } catch (ProblemException e) {
+            return Optional.of(
+                            "No server has room for this much memory now, so the VM could not start again after a stop.")
+                    .filter(_ -> e.problem().code() == Code.NO_ELIGIBLE_SERVER);
+        }
     }
 
     /** NICs move immediately, so a missing bridge would cut the guest off. */
@@ -274,6 +312,14 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         }
     }
 
+    static boolean hasSameRequirements(VmSpec current, VmSpec newSpec) {
+        return withoutEjectedIsos(current, newSpec)
+                .equals(
+                        newSpec.withManagementSettingsOf(current)
+                                .withLatencyBudgetMillis(current.latencyBudgetMillis())
+                                .withShutdown(current.shutdown()));
+    }
+
     private static VmSpec withoutEjectedIsos(VmSpec current, VmSpec newSpec) {
         return current.withCdroms(
                 current.cdroms().stream()
@@ -290,13 +336,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
      */
     private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec newSpec) {
         var current = vm.requestedSpec();
-        boolean hasSameRequirements =
-                withoutEjectedIsos(current, newSpec)
-                        .equals(
-                                newSpec.withManagementSettingsOf(current)
-                                        .withLatencyBudgetMillis(current.latencyBudgetMillis())
-                                        .withShutdown(current.shutdown()));
-        if (hasSameRequirements) {
+        if (hasSameRequirements(current, newSpec)) {
             return new VmCreationHandler.ValidatedSpec(
                     newSpec,
                     Stream.concat(

@@ -5,13 +5,19 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.version.ClusterFeature;
+import dev.belay.decision.Decision;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmLevels;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.ResourceConflicts;
 import dev.belay.decision.vm.placement.ResourceConflicts.VmResources;
 import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.entity.Reply;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
@@ -30,7 +36,9 @@ import dev.belay.os.FutureFailures;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.spec.CloudInitSection;
 import dev.belay.spec.HealthCheckSection;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -52,6 +60,7 @@ import org.apache.pekko.http.javadsl.model.headers.Location;
  *
  * @param maxVms the cluster's VM limit; concurrent requests to different nodes may exceed it
  *     slightly
+ * @param otherVms the VMs with which a specification must not conflict
  */
 record VmCreationHandler(
         ClusterReader reader,
@@ -62,7 +71,8 @@ record VmCreationHandler(
         int maxVms,
         RequestSender sender,
         Consumer<List<VmSpec>> startCheck,
-        Caller caller) {
+        Caller caller,
+        Supplier<Collection<Present>> otherVms) {
     /** Sends a request to a VM's entity, the actor that owns the VM's state. */
     interface RequestSender {
         VmState send(VmName vm, VmInput.Request request);
@@ -78,6 +88,25 @@ record VmCreationHandler(
 
     record AlreadyExists(Present vm) implements Plan {}
 
+    /** Returns a handler for a dry run whose plan has already judged the VMs together. */
+    VmCreationHandler withoutOtherVms() {
+        return among(List::of);
+    }
+
+    VmCreationHandler among(Supplier<Collection<Present>> vms) {
+        return new VmCreationHandler(
+                reader,
+                entities,
+                queries,
+                replyAwaiter,
+                placementValidator,
+                maxVms,
+                sender,
+                _ -> {},
+                caller,
+                vms);
+    }
+
     HttpResponse create(HttpRequest request) {
         var query =
                 QueryParameters.parseAndValidate(
@@ -87,16 +116,23 @@ record VmCreationHandler(
                         "dryRun",
                         DiskReuse.DISKS_PARAMETER,
                         DiskReuse.SOURCE_VM_PARAMETER,
+                        PlanHandler.ALONE_PARAMETER,
                         Admission.OVERRIDE_PARAMETER);
+        return (PlanHandler.isAlone(query) ? withoutOtherVms() : this).create(request, query);
+    }
+
+    /** Reads specifications as a creation does. */
+    SpecBody.Specs parse(HttpEntity.Strict body, DiskReuse diskReuse) {
+        return resolveImages(
+                diskReuse.withCloudInitIdentity(
+                        SpecBody.parseForCreation(body, new HardwareResolver(reader))));
+    }
+
+    private HttpResponse create(HttpRequest request, QueryParameters query) {
         var diskReuse = DiskReuse.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
-        var body =
-                resolveImages(
-                        diskReuse.withCloudInitIdentity(
-                                SpecBody.parseForCreation(
-                                        (HttpEntity.Strict) request.entity(),
-                                        new HardwareResolver(reader))));
+        var body = parse((HttpEntity.Strict) request.entity(), diskReuse);
         var accessibleVms = caller.accessibleVms(reader);
         body.specs()
                 .forEach(spec -> caller.requirePermitted(spec, Optional.empty(), accessibleVms));
@@ -160,9 +196,7 @@ record VmCreationHandler(
     }
 
     List<VmView> createStopped(List<VmSpec> requestedSpecs) {
-        var noReuse = DiskReuse.of(new QueryParameters(Map.of()));
-        var plans = planAll(requestedSpecs);
-        return createBatch(plans, false, noReuse);
+        return createBatch(planAll(requestedSpecs), false, DiskReuse.NONE);
     }
 
     private SpecBody.Specs resolveImages(SpecBody.Specs requestedSpecs) {
@@ -182,7 +216,7 @@ record VmCreationHandler(
     }
 
     void enforceVmLimit(List<VmSpec> requestedSpecs) {
-        var existingVms = reader.vms();
+        var existingVms = otherVms.get();
         if (existingVms.size() + requestedSpecs.size() <= maxVms) {
             return;
         }
@@ -210,6 +244,7 @@ record VmCreationHandler(
     }
 
     private Plan plan(VmSpec spec, List<VmSpec> batch, boolean ifMissing) {
+        VmRenamer.requireNotBeingRenamed(reader, spec.name());
         var existing = findExisting(spec);
         return existing.isPresent()
                 ? planForExisting(existing.get(), spec, ifMissing)
@@ -220,7 +255,7 @@ record VmCreationHandler(
      * Applies the defaults for new VMs. For example, a new VM gets a screen, and its VAPIC (QEMU's
      * APIC option ROM) is disabled.
      */
-    private VmSpec withDefaultHardware(VmSpec spec) {
+    VmSpec withDefaultHardware(VmSpec spec) {
         return new HardwareResolver(reader)
                 .forNewVm(spec)
                 .withScreen(spec.screen().or(() -> Optional.of(true)))
@@ -301,7 +336,7 @@ record VmCreationHandler(
                 ResourceConflicts.validate(
                         spec,
                         Stream.concat(
-                                        reader.vms().stream().flatMap(VmResources::allOf),
+                                        otherVms.get().stream().flatMap(VmResources::allOf),
                                         batch.stream().map(VmResources::of))
                                 .toList(),
                         caller::describeVm);
@@ -311,7 +346,8 @@ record VmCreationHandler(
     }
 
     void rejectCircularStartOrder(VmSpec spec, List<VmSpec> batch) {
-        var otherSpecs = Stream.concat(reader.vms().stream().map(vm -> vm.spec()), batch.stream());
+        var otherSpecs =
+                Stream.concat(otherVms.get().stream().map(vm -> vm.spec()), batch.stream());
         StartOrder.findCycle(spec, otherSpecs)
                 .ifPresent(cycle -> {
                     var names = cycle.stream().map(caller::describeVm).collect(joining(" after "));
@@ -398,8 +434,35 @@ record VmCreationHandler(
 
     private VmView createVm(ValidatedSpec validated, boolean start, DiskReuse diskReuse) {
         var command = buildCreateCommand(validated.spec(), start, diskReuse);
-        var state = sender.send(validated.spec().name(), command);
-        return toVmView(validated, state);
+        var name = validated.spec().name();
+        if (command instanceof VmInput.CreateWithDisks request
+                && !request.diskSource().vm().equals(name)
+                && reader.supports(ClusterFeature.HANDOVER)) {
+            var created = createByHandover(request);
+            return toVmView(validated, start ? sender.send(name, new VmInput.Start()) : created);
+        }
+        return toVmView(validated, sender.send(name, command));
+    }
+
+    /** Only the deleted VM's own entity can decide between two VMs that want its disks. */
+    private VmState createByHandover(VmInput.CreateWithDisks request) {
+        var spec = request.spec();
+        var oldName = request.diskSource().vm();
+        var context = new VmDecisionContext(Instant.now(), "preview", reader.view());
+        var disks =
+                switch (VmStateMachine.decide(fetchConfirmedState(spec.name()), context, request)) {
+                    case Decision.Rejected<VmEvent, ?>(var reason, var message) ->
+                            throw new ProblemException(
+                                    VmResource.toProblem(
+                                            spec.name(), new Reply.Refused<>(reason, message)));
+                    case Decision<VmEvent, ?> _ ->
+                            new DiskReuse(true, request.ownerEpoch(), Optional.of(oldName))
+                                    .select(request.diskSource().orphanedDisks())
+                                    .getFirst();
+                };
+        var oldState = DiskReuse.requireDeleted(oldName, fetchConfirmedState(oldName));
+        return new VmRenamer(this)
+                .createWithDisksOf(oldName, oldState, new VmInput.HandOverDisks(spec, disks));
     }
 
     private VmInput.Request buildCreateCommand(VmSpec spec, boolean start, DiskReuse diskReuse) {
@@ -410,10 +473,11 @@ record VmCreationHandler(
         var pendingFiles = HandlerGroup.supplyAsync(queries::diskFiles);
         var state = fetchConfirmedState(sourceVm);
         var files = HandlerGroup.await(pendingFiles);
-        var availableDisks = DiskReuse.findAvailable(sourceVm, state, files);
-        DroppedImageCheck.rejectShrinking(
-                spec, sourceVm, diskReuse.select(availableDisks.orphanedDisks()), files);
-        return diskReuse.toCreateRequest(spec, start, availableDisks);
+        var availableDisks = DiskReuse.findAvailable(sourceVm, state, files, reader.vms());
+        var selected = diskReuse.select(availableDisks.orphanedDisks());
+        var withSources = selected.isEmpty() ? spec : RestoredDisks.keepIn(spec, spec.withDisks(selected.getFirst().disks()));
+        DroppedImageCheck.rejectShrinking(withSources, sourceVm, selected, files);
+        return diskReuse.toCreateRequest(withSources, start, availableDisks);
     }
 
     /**

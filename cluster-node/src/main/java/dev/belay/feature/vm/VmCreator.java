@@ -59,7 +59,8 @@ public final class VmCreator {
                     new VmState.Absent(
                             existing.vm().epoch(), existing.vm().diskHistory().orphanedDisks());
         }
-        return DiskReuse.findAvailable(vm, state, HandlerGroup.await(diskFilesFuture));
+        return DiskReuse.findAvailable(
+                vm, state, HandlerGroup.await(diskFilesFuture), creationHandler.reader().vms());
     }
 
     /** Throws if a VM or a server uses the LUN that a disk is about to be copied to. */

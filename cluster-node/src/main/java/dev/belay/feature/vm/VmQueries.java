@@ -90,8 +90,22 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
                                 server -> replies.getOrDefault(server, NO_RESPONSE)));
     }
 
-    /** Returns the files of mirrored disks on each server that responds. */
+    /**
+     * Returns the files of mirrored disks on each server that responds, under their owners' names.
+     */
     Map<ServerName, List<DiskFile>> diskFiles() {
+        var files = storedDiskFiles();
+        var owners = new DiskFileOwners(reader);
+        return files.entrySet().stream()
+                .collect(
+                        toMap(
+                                Map.Entry::getKey,
+                                server ->
+                                        server.getValue().stream().map(owners::asOwned).toList()));
+    }
+
+    /** Like {@link #diskFiles}, but under the names that the servers know. */
+    Map<ServerName, List<DiskFile>> storedDiskFiles() {
         var replies = HandlerGroup.await(serverQueries.askAll(ServerQueryHandler.ListDisks::new));
         return replies.entrySet().stream()
                 .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().files()));

@@ -99,9 +99,10 @@ public final class VmResource {
                         new PlacementValidator(reader),
                         api.limits().maxVms(),
                         this::admitAndSubmit,
-                        specs -> admission.ifPresent(rules -> rules.requireRoomToStart(specs)),
-                        caller);
-        this.changeHandler = new VmChangeHandler(creationHandler);
+                        specs -> admission.ifPresent(rules -> rules.rehearseStarts(specs)),
+                        caller,
+                        reader::vms);
+        this.changeHandler = new VmChangeHandler(creationHandler, admission);
     }
 
     VmCreationHandler creationHandler() {
@@ -139,6 +140,9 @@ public final class VmResource {
                 (vm, request) -> resourceFor.apply(request).confirmData(vm, request));
         routes.onWithPathParameter(
                 "renameVm", (vm, request) -> resourceFor.apply(request).rename(vm, request));
+        routes.onWithPathParameter(
+                "replaceVm", (vm, request) -> resourceFor.apply(request).replace(vm, request));
+        routes.on("planVms", request -> resourceFor.apply(request).plan(request));
         routes.onWithPathParameter(
                 "deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
         routes.onWithPathParameter(
@@ -232,6 +236,21 @@ public final class VmResource {
         return submitAndRespond(name, new VmInput.ConfirmData());
     }
 
+    private HttpResponse replace(String name, HttpRequest request) {
+        var query =
+                QueryParameters.parseAndValidate(
+                        request, "start", ChangePreview.PARAMETER, Admission.OVERRIDE_PARAMETER);
+        return new VmReplacer(creationHandler, admission.orElseThrow(), this::submit)
+                .replace(
+                        requireCurrent(parseName(name)),
+                        (HttpEntity.Strict) request.entity(),
+                        query);
+    }
+
+    private HttpResponse plan(HttpRequest request) {
+        return new PlanHandler(creationHandler, admission.orElseThrow()).plan(request);
+    }
+
     private HttpResponse rename(String name, HttpRequest request) {
         var to = QueryParameters.parseAndValidate(request, "to").text("to").orElse("");
         return new VmRenamer(creationHandler)
@@ -314,7 +333,10 @@ public final class VmResource {
 
     private static QueryParameters parseChangeQuery(HttpRequest request) {
         return QueryParameters.parseAndValidate(
-                request, Admission.OVERRIDE_PARAMETER, ChangePreview.PARAMETER);
+                request,
+                Admission.OVERRIDE_PARAMETER,
+                ChangePreview.PARAMETER,
+                PlanHandler.ALONE_PARAMETER);
     }
 
     private HttpResponse insertIso(String name, String driveName, HttpRequest request) {
@@ -347,7 +369,11 @@ public final class VmResource {
         caller.requirePermitted(
                 desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
         return query.flag(ChangePreview.PARAMETER, false)
-                ? changeHandler.preview(state, desiredSpec)
+                ? (PlanHandler.isAlone(query)
+                                ? new VmChangeHandler(
+                                        creationHandler.withoutOtherVms(), Optional.empty())
+                                : changeHandler)
+                        .preview(state, desiredSpec)
                 : changeHandler.apply(state, desiredSpec);
     }
 
@@ -454,10 +480,10 @@ public final class VmResource {
         boolean kill =
                 QueryParameters.parseAndValidate(request, "kill", Admission.OVERRIDE_PARAMETER)
                         .flag("kill", false);
-        // Rebooting a VM that is shutting down amounts to starting it.
         var current = requireVm(vm);
-        if (!current.vm().shouldRun() && !(current instanceof VmState.Stopped)) {
-            admission.ifPresent(rules -> rules.requireRoomToStart(current));
+        if (!(current instanceof VmState.Stopped)) {
+            admission.ifPresent(rules ->
+                    rules.rehearse(current, List.of(new VmInput.Stop(kill), new VmInput.Start())));
         }
         var state = new VmReboot(vm, this::submit, () -> requireVm(vm)).run(kill);
         return Responses.json(202, VmView.of(vm, state, reader.view()));
@@ -570,11 +596,13 @@ public final class VmResource {
     }
 
     private VmState submit(VmName vm, VmInput.Request request) {
-        // To clients, both kinds of change are the same request.
+        // To clients, both kinds of change are the same request, and so are these creations.
         var type =
                 request instanceof VmInput.ChangeOrDefer
                         ? VmInput.ChangeSpec.class
-                        : request.getClass();
+                        : request instanceof VmInput.CompleteRename
+                                ? VmInput.CreateWithDisks.class
+                                : request.getClass();
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(
                         "%s for vm %s".formatted(WireNames.of(type), vm),
@@ -629,6 +657,8 @@ public final class VmResource {
                                     VmInput.Delete _,
                                     VmInput.Rename _,
                                     VmInput.KeepHardware _,
+                                    VmInput.HandOverDisks _,
+                                    VmInput.CompleteRename _,
                                     VmInput.Switchover _ ->
                                     false;
                         };
@@ -666,6 +696,8 @@ public final class VmResource {
     private static String retryAdvice(VmInput.Request request) {
         return switch (request) {
             case VmInput.KeepHardware(var startOrStop) -> retryAdvice(startOrStop);
+            case VmInput.HandOverDisks _, VmInput.CompleteRename _ ->
+                    "If the disks were handed over, Belay creates the VM within a minute";
             case VmInput.Rename _ ->
                     "If the VM is gone, Belay creates it under the new name within a minute";
             case VmInput.ChangeSpec _, VmInput.ChangeOrDefer _ ->

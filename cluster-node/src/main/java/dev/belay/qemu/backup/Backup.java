@@ -38,7 +38,12 @@ import org.slf4j.LoggerFactory;
 public final class Backup {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
-    private static final Duration DIRECTORY_TOUCH_INTERVAL = Duration.ofMinutes(10);
+    private static final Duration DIRECTORY_TOUCH_INTERVAL = Duration.ofSeconds(10);
+
+    /**
+     * A backup keeps the VM's other backups and snapshots waiting, so it cannot wait long itself.
+     */
+    private static final Duration TARGET_TIMEOUT = Duration.ofMinutes(2);
 
     private static final int MAX_WARNINGS = 10;
 
@@ -59,7 +64,7 @@ public final class Backup {
     private volatile boolean isPruning;
     private volatile boolean isFinished;
     private volatile TimeMark lastProgressAt = TimeMark.now();
-    private TimeMark lastTouchedAt = TimeMark.now();
+    private volatile TimeMark lastTouchedAt = TimeMark.now();
 
     /** Locates the disks to back up. Called after the target directory has been checked. */
     public interface SourceLocator {
@@ -150,6 +155,7 @@ public final class Backup {
 
     private void run(List<SourceDisk> disks, RemovalGuard removalGuard, BulkQueue queue) {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
+        Threads.daemon("backup-target").start(this::keepTouchingDirectory);
         if (isTargetInDisksDirectory()) {
             Threads.daemon("backup-space")
                     .start(() ->
@@ -244,14 +250,15 @@ public final class Backup {
     private void watchForStall() {
         try {
             while (!workerExited.await(1, TimeUnit.SECONDS)) {
-                if (abortReason.isEmpty()
-                        && !isPruning
-                        && lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
-                    reporter.send(
-                            ProgressLine.failed(
-                                    "No progress for %d minutes. Check that the backup storage is responding."
-                                            .formatted(Tool.STALL_TIMEOUT.toMinutes())));
-                    progressJob.close();
+                if (!abortReason.isEmpty() || isPruning) {
+                    continue;
+                }
+                if (lastTouchedAt.isOlderThan(TARGET_TIMEOUT)) {
+                    giveUp(
+                            "No response from the target for %d minutes."
+                                    .formatted(TARGET_TIMEOUT.toMinutes()));
+                } else if (lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
+                    giveUp("No progress for %d minutes.".formatted(Tool.STALL_TIMEOUT.toMinutes()));
                 }
             }
         } catch (InterruptedException e) {
@@ -259,19 +266,33 @@ public final class Backup {
         }
     }
 
+    private void giveUp(String cause) {
+        reporter.send(ProgressLine.failed(cause + " Check that the backup storage is responding."));
+        progressJob.close();
+    }
+
     /**
-     * Throws if the backup has been aborted. Otherwise resets the stall timer, and periodically
-     * touches the backup directory so that it is not removed as abandoned.
+     * Keeps the directory from being removed as abandoned. That small write also tells a target
+     * that hangs from one that is only slow.
      */
+    private void keepTouchingDirectory() {
+        lastTouchedAt = TimeMark.now();
+        try {
+            while (!workerExited.await(DIRECTORY_TOUCH_INTERVAL.toSeconds(), TimeUnit.SECONDS)) {
+                writer.touch();
+                lastTouchedAt = TimeMark.now();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Throws if the backup has been aborted. Otherwise resets the stall timer. */
     private void checkAbortAndRecordProgress() {
         if (!abortReason.isEmpty()) {
             throw new HypervisorException(abortReason, false);
         }
         lastProgressAt = TimeMark.now();
-        if (lastTouchedAt.isOlderThan(DIRECTORY_TOUCH_INTERVAL)) {
-            lastTouchedAt = lastProgressAt;
-            writer.touch();
-        }
     }
 
     private void recordProgressAndCheckSource() {

@@ -63,6 +63,14 @@ public final class CopyCounters {
     /** Returns the highest counter of any directory that the VM owns or inherits. */
     long expected(VmName vm, DiskHistory history) throws IOException {
         long counter = highest(vm, history::ownsDisksOfEpoch);
+        for (var name : history.formerNames()) {
+            counter =
+                    Math.max(
+                            counter,
+                            highest(
+                                    name.vm(),
+                                    epoch -> history.ownEpochOf(name.vm(), epoch).isPresent()));
+        }
         var inheritance = history.inheritance();
         return inheritance.isEmpty()
                 ? counter

@@ -278,14 +278,17 @@ public final class DiskCopyFiles {
         var files =
                 mirroredDisks(spec).stream()
                         .collect(toMap(disk -> disk, disk -> paths.diskFile(vm, disk)));
-        var marker = markers.readMarker(vm);
         OpenCopy.supersede(paths.directory(vm));
+        if (FormerVmDisks.inherits(history) && history.inheritance().isEmpty()) {
+            formerVmDisks.claimDirectory(vm, history.predecessorEpoch().next(), history);
+        }
+        var marker = markers.readMarker(vm);
         if (!formerVmDisks.ownsDirectory(vm, history)
                 || marker.filter(current -> current.kind() != Marker.Kind.UNMERGED_OVERLAY)
                         .isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
-                    "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added or inherited disks appear there at the next start. See: belay vm disks %2$s"
+                    "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added disks appear there at the next start. See: belay vm disks %2$s"
                             .formatted(paths.root(), vm),
                     true);
         }

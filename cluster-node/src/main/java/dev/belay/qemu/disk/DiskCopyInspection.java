@@ -2,6 +2,7 @@ package dev.belay.qemu.disk;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.replica.CopyJudge;
+import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.qemu.host.QemuSettings;
@@ -9,7 +10,6 @@ import dev.belay.replica.DiskCopyStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Optional;
 
 /** Checks whether a VM could start from this server's copy of its disks, and changes nothing. */
@@ -21,19 +21,20 @@ public final class DiskCopyInspection {
         var paths = new DiskCopyPaths(settings);
         var stamps = new CopyStamps(settings);
         try {
-            var directories = new ArrayList<>(paths.setAsideDirectories(vm));
-            directories.addFirst(paths.directory(vm));
-            for (var directory : directories) {
-                var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
-                if (firstEpoch.filter(history::ownsDisksOfEpoch).isPresent()) {
-                    return statusOf(stamps, directory, vm, history);
-                }
+            var location = CopyLocation.find(paths, vm, history);
+            if (location.isPresent()) {
+                return statusOf(
+                        stamps,
+                        location.get().directory(),
+                        Optional.of(location.get().firstEpoch()),
+                        vm,
+                        history);
             }
             // An operator may have put back only the disks, without their records.
             return stamps.counters().isEnabled()
                             && history.hasVmRun()
                             && DiskCopyMarkers.firstEpoch(paths.directory(vm)).isEmpty()
-                    ? statusOf(stamps, paths.directory(vm), vm, history)
+                    ? statusOf(stamps, paths.directory(vm), Optional.empty(), vm, history)
                     : DiskCopyStatus.MISSING;
         } catch (IOException | UncheckedIOException e) {
             return DiskCopyStatus.unusable(
@@ -42,8 +43,12 @@ public final class DiskCopyInspection {
     }
 
     private static DiskCopyStatus statusOf(
-            CopyStamps stamps, Path directory, VmName vm, DiskHistory history) throws IOException {
-        var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
+            CopyStamps stamps,
+            Path directory,
+            Optional<Epoch> firstEpoch,
+            VmName vm,
+            DiskHistory history)
+            throws IOException {
         var marker = DiskCopyMarkers.readMarker(directory);
         var existing = DiskCopyPaths.diskNames(directory);
         if (existing.isEmpty() || DiskCopyMarkers.isUnused(marker)) {

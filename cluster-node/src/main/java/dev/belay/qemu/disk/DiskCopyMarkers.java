@@ -127,7 +127,12 @@ final class DiskCopyMarkers {
     }
 
     static Optional<Epoch> firstEpoch(Path directory) throws IOException {
-        return read(directory.resolve(DiskCopyPaths.FIRST_EPOCH_FILE), Epoch.class);
+        // In a staging directory, the file may be missing or still count in the previous owner's
+        // epochs.
+        var stagingEpoch = DiskCopyPaths.stagingEpoch(directory);
+        return stagingEpoch.isPresent()
+                ? stagingEpoch
+                : read(directory.resolve(DiskCopyPaths.FIRST_EPOCH_FILE), Epoch.class);
     }
 
     Optional<Epoch> syncedEpoch(VmName vm) throws IOException {

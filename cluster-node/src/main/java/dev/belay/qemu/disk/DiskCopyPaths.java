@@ -41,6 +41,14 @@ public final class DiskCopyPaths {
     private static final Pattern KEPT_DIRECTORY =
             Pattern.compile(".*" + Pattern.quote(SET_ASIDE_INFIX) + "e[0-9]+-[a-z]+-[0-9]+");
 
+    private static final Pattern STAGING_DIRECTORY =
+            Pattern.compile(
+                    ".*"
+                            + Pattern.quote(SET_ASIDE_INFIX)
+                            + "e([0-9]{1,18})"
+                            + Pattern.quote(PREVIOUS_OWNER_INFIX)
+                            + ".+");
+
     private final Path root;
 
     public DiskCopyPaths(QemuSettings settings) {
@@ -157,12 +165,16 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns the directory into which an earlier VM's disks are set aside.
+     * Returns an unused path into which an earlier VM's disks are set aside.
      *
      * @param epoch the epoch of the new VM that reuses the name
      */
     Path setAsideDirectory(VmName vm, Epoch epoch) {
-        return root.resolve(vm + SET_ASIDE_INFIX + epoch);
+        return IntStream.iterate(1, i -> i + 1)
+                .mapToObj(i -> root.resolve(vm + SET_ASIDE_INFIX + epoch + (i == 1 ? "" : "-" + i)))
+                .filter(directory -> !Files.exists(directory))
+                .findFirst()
+                .orElseThrow();
     }
 
     /** Returns an unused path for {@link KeptCopies}. The label is one word. */
@@ -200,21 +212,12 @@ public final class DiskCopyPaths {
         return root.resolve(vm + SET_ASIDE_INFIX + epoch + PREVIOUS_OWNER_INFIX + previousOwner);
     }
 
-    /** Finds an existing {@link #stagingDirectory} whose epoch is later than {@code afterEpoch}. */
-    Optional<Path> findStagingDirectory(VmName vm, Epoch afterEpoch, VmName previousOwner)
-            throws IOException {
-        var pattern =
-                Pattern.compile(
-                        Pattern.quote(vm + SET_ASIDE_INFIX)
-                                + "e([0-9]{1,18})"
-                                + Pattern.quote(PREVIOUS_OWNER_INFIX + previousOwner));
-        return setAsideDirectories(vm).stream()
-                .filter(directory -> {
-                    var matcher = pattern.matcher(directory.getFileName().toString());
-                    return matcher.matches()
-                            && Long.parseLong(matcher.group(1)) > afterEpoch.value();
-                })
-                .findFirst();
+    /** Returns the epoch of a {@link #stagingDirectory}, or empty for any other directory. */
+    static Optional<Epoch> stagingEpoch(Path directory) {
+        var matcher = STAGING_DIRECTORY.matcher(directory.getFileName().toString());
+        return matcher.matches()
+                ? Optional.of(new Epoch(Long.parseLong(matcher.group(1))))
+                : Optional.empty();
     }
 
     /** Lists all directories under the root, including those that belong to no VM. */

@@ -98,8 +98,10 @@ public final class DiskSensor implements Sensor {
         if (!mounts.expectsMountFor(disksDir)) {
             return Optional.empty();
         }
-        return mounts.withCurrentMounts()
-                .findMissingMount(disksDir)
+        // An unreadable mount table is no reason to move VMs.
+        return Optional.of(mounts.withCurrentMounts())
+                .filter(current -> !current.mounted().isEmpty())
+                .flatMap(current -> current.findMissingMount(disksDir))
                 .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));
     }
 

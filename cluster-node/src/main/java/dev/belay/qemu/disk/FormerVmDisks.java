@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -33,6 +32,8 @@ import org.slf4j.LoggerFactory;
 final class FormerVmDisks {
     private static final Logger log = LoggerFactory.getLogger(FormerVmDisks.class);
 
+    private static final Object MOVE_LOCK = new Object();
+
     interface OverlayMerger {
         void merge(VmName vm, Marker marker) throws IOException;
     }
@@ -48,58 +49,70 @@ final class FormerVmDisks {
     }
 
     /**
-     * Ensures that the VM's directory holds only disks that the VM owns or inherits. A VM can
-     * inherit from a former VM with the same name ({@code inheritedEpochs}) or with a different
-     * name ({@code inheritance}).
+     * Ensures that the VM's directory holds only disks that the VM owns, and moves them there from
+     * wherever this server has them.
      */
     void claimDirectory(VmName vm, Epoch epoch, DiskHistory history) throws IOException {
-        boolean inherits =
-                !history.inheritedEpochs().isEmpty() || history.inheritance().isPresent();
+        boolean inherits = inherits(history);
         if (Files.exists(paths.directory(vm))
                 && (!ownsDirectory(vm, history) || (inherits && isEmptyLeftover(vm)))) {
             setAside(vm, paths.setAsideDirectory(vm, epoch));
         }
-        if (!Files.exists(paths.directory(vm)) && !history.inheritedEpochs().isEmpty()) {
-            restoreSetAsideDirectory(vm, history);
+        if (inherits && !Files.exists(paths.directory(vm))) {
+            synchronized (MOVE_LOCK) {
+                var location = CopyLocation.find(paths, vm, history);
+                if (location.isEmpty() && history.inheritance().isPresent()) {
+                    location = findUnclaimed(history.inheritance().get(), epoch);
+                }
+                if (location.isPresent()) {
+                    moveIntoPlace(vm, location.get());
+                }
+            }
         }
-        if (!Files.exists(paths.directory(vm)) && history.inheritance().isPresent()) {
-            inheritFromDifferentlyNamedVm(
-                    vm, epoch, history.predecessorEpoch(), history.inheritance().get());
+    }
+
+    static boolean inherits(DiskHistory history) {
+        return !history.inheritedEpochs().isEmpty()
+                || !history.formerNames().isEmpty()
+                || history.inheritance().isPresent();
+    }
+
+    /** Before cluster version 5, another VM can have been given the same disks. */
+    private Optional<CopyLocation> findUnclaimed(Inheritance inheritance, Epoch epoch)
+            throws IOException {
+        var location =
+                CopyLocation.find(
+                        paths,
+                        inheritance.vm(),
+                        stored ->
+                                Optional.of(epoch).filter(_ -> inheritance.includesEpoch(stored)));
+        if (location.filter(found -> OpenCopy.isOpen(found.directory())).isPresent()) {
+            throw new HypervisorException(
+                    "VM '%s' is using the disks that this VM was to inherit. Stop one of the two, and delete it."
+                            .formatted(inheritance.vm()),
+                    true);
         }
+        return location;
     }
 
     /**
-     * The disks pass through a staging directory, so that the transfer can resume after a crash.
+     * A copy that gets another epoch passes through a staging directory, which survives a crash.
      */
-    private void inheritFromDifferentlyNamedVm(
-            VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance)
-            throws IOException {
-        var staging = paths.findStagingDirectory(vm, predecessorEpoch, inheritance.vm());
-        if (staging.isEmpty()) {
-            var source = findInheritedDirectory(inheritance);
-            if (source.isEmpty()) {
-                return;
-            }
-            staging = Optional.of(paths.stagingDirectory(vm, epoch, inheritance.vm()));
-            Files.move(source.get(), staging.get(), StandardCopyOption.ATOMIC_MOVE);
+    private void moveIntoPlace(VmName vm, CopyLocation location) throws IOException {
+        var directory = location.directory();
+        var epoch = location.firstEpoch();
+        if (!location.storedName().equals(vm)
+                || !DiskCopyMarkers.firstEpoch(directory).equals(Optional.of(epoch))) {
+            OpenCopy.supersede(directory);
+            var staging = paths.stagingDirectory(vm, epoch, location.storedName());
+            moveDurably(directory, staging);
+            directory = staging;
         }
-        DiskCopyMarkers.resetFirstEpoch(staging.get(), epoch);
-        Files.move(staging.get(), paths.directory(vm), StandardCopyOption.ATOMIC_MOVE);
-        DurableFile.force(paths.root());
-        log.info("{} is reusing the disks of former VM '{}'", vm, inheritance.vm());
-    }
-
-    private Optional<Path> findInheritedDirectory(Inheritance inheritance) throws IOException {
-        var directories = new ArrayList<>(paths.setAsideDirectories(inheritance.vm()));
-        directories.add(paths.directory(inheritance.vm()));
-        for (var directory : directories) {
-            if (DiskCopyMarkers.firstEpoch(directory)
-                    .filter(inheritance::includesEpoch)
-                    .isPresent()) {
-                return Optional.of(directory);
-            }
+        if (DiskCopyPaths.stagingEpoch(directory).isPresent()) {
+            DiskCopyMarkers.resetFirstEpoch(directory, epoch);
         }
-        return Optional.empty();
+        moveDurably(directory, paths.directory(vm));
+        log.info("{} is reusing the disks from {}", vm, location.directory());
     }
 
     boolean ownsDirectory(VmName vm, DiskHistory history) throws IOException {
@@ -157,7 +170,10 @@ final class FormerVmDisks {
     }
 
     private void moveDurably(Path directory, Path setAsideDirectory) throws IOException {
-        Files.move(directory, setAsideDirectory, StandardCopyOption.ATOMIC_MOVE);
+        // A VM with a new name may be looking for this directory.
+        synchronized (MOVE_LOCK) {
+            Files.move(directory, setAsideDirectory, StandardCopyOption.ATOMIC_MOVE);
+        }
         DurableFile.force(paths.root());
     }
 
@@ -180,19 +196,6 @@ final class FormerVmDisks {
         }
         if (Files.exists(setAsideDirectory)) {
             DiskCopyMarkers.clearEpochs(setAsideDirectory);
-        }
-    }
-
-    private void restoreSetAsideDirectory(VmName vm, DiskHistory history) throws IOException {
-        for (var setAsideDirectory : paths.setAsideDirectories(vm)) {
-            if (DiskCopyMarkers.firstEpoch(setAsideDirectory)
-                    .filter(history::ownsDisksOfEpoch)
-                    .isPresent()) {
-                Files.move(setAsideDirectory, paths.directory(vm), StandardCopyOption.ATOMIC_MOVE);
-                DurableFile.force(paths.root());
-                log.info("{} is reusing the disks from {}", vm, setAsideDirectory);
-                return;
-            }
         }
     }
 

@@ -54,6 +54,7 @@ public final class OpenCopy {
 
     private long lastWriteMillis;
     private boolean isSuperseded;
+    private volatile boolean isClosed;
 
     private OpenCopy(
             CopyStamps stamps, Path directory, VmName vm, List<String> disks, CopyStamp stamp)
@@ -150,6 +151,11 @@ public final class OpenCopy {
         }
     }
 
+    static boolean isOpen(Path directory) {
+        var copy = CURRENT.get(directory);
+        return copy != null && !copy.isClosed;
+    }
+
     /** Waits until no earlier replica can stamp the directory anymore. */
     static void supersede(Path directory) {
         var previous = CURRENT.get(directory);
@@ -194,6 +200,7 @@ public final class OpenCopy {
 
     /** Call this once every writer has exited. */
     public Optional<CopyCheck> close() throws IOException {
+        isClosed = true;
         return update(current -> {
             sealDisksWithoutMaps();
             return current.withCounter(current.counter() + 1);

@@ -67,11 +67,9 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
 
     /** Returns the directory's mount point from /etc/fstab if nothing is mounted on it. */
     public Optional<Path> findMissingMount(Path directory) {
-        if (mounted.isEmpty()) {
-            // An empty set means that the current mounts could not be read.
-            return Optional.empty();
-        }
+        // If the current mounts could not be read, only the root is known to be mounted.
         return expected.stream()
+                .filter(point -> point.getNameCount() > 0)
                 .filter(directory::startsWith)
                 .max(Comparator.comparingInt(Path::getNameCount))
                 .filter(mountPoint ->

@@ -107,8 +107,21 @@ public final class SharedDiskInspector {
                 }
             } catch (IOException | UncheckedIOException | HypervisorException e) {
                 isComplete = false;
+                if (probe.areDisksNew() && isAttachedDevice(disk)) {
+                    conflicts.add(
+                            "Disk '%s' could not be checked for other users: %s"
+                                    .formatted(disk.name(), e.getMessage()));
+                }
                 log.debug("Cannot inspect disk {} of {}", disk.name(), probe.vm(), e);
             }
+        }
+
+        /** A server that does not have a device cannot be using it. */
+        private boolean isAttachedDevice(DiskSpec disk) {
+            return disk.path()
+                    .map(path -> DiskStorage.at(settings, path))
+                    .flatMap(SharedDiskInspector::identityOf)
+                    .isPresent();
         }
 
         /** A server that can run the VM must rule out every other user. */

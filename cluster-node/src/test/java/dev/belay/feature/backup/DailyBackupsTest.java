@@ -77,6 +77,7 @@ class DailyBackupsTest {
                 cluster,
                 cluster,
                 cluster::backUp,
+                new RunningBackups(),
                 () -> isLeader,
                 TEST_KIT.system(),
                 Clock.fixed(time, ZoneOffset.UTC));

@@ -3,9 +3,7 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cli.TestCli;
-import dev.belay.cluster.UnfinishedRenames;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import dev.belay.model.VmName;
@@ -20,20 +18,6 @@ class VmRenamerTest {
         node.close();
     }
 
-    private UnfinishedRenames renames() {
-        var renames = new UnfinishedRenames();
-        node.cluster
-                .feed
-                .read(1, 1000)
-                .toCompletableFuture()
-                .join()
-                .forEach(entry ->
-                        renames.apply(
-                                new VmName(entry.persistenceId().substring(3)),
-                                (VmEvent) entry.event()));
-        return renames;
-    }
-
     @Test
     void leaderFinishesRenameThatFailedNodeBegan() {
         var cli = new TestCli(node);
@@ -43,11 +27,9 @@ class VmRenamerTest {
         node.cluster.deliver(
                 old.name(), new VmInput.Rename(new VmName("shop"), old.spec(), old.vm().epoch()));
 
-        VmRenamer.finishOverdue(
-                renames(), node.cluster, node.cluster, FakeCluster.START_TIME.plusSeconds(20));
+        VmRenamer.finishOverdue(node.cluster, node.cluster, FakeCluster.START_TIME.plusSeconds(20));
         assertThat(node.cluster.vms()).isEmpty();
-        VmRenamer.finishOverdue(
-                renames(), node.cluster, node.cluster, FakeCluster.START_TIME.plusSeconds(60));
+        VmRenamer.finishOverdue(node.cluster, node.cluster, FakeCluster.START_TIME.plusSeconds(60));
 
         assertThat(
                         node.cluster
@@ -59,7 +41,7 @@ class VmRenamerTest {
                                 .orElseThrow()
                                 .vm())
                 .isEqualTo(old.name());
-        assertThat(renames().byOldName()).isEmpty();
+        assertThat(node.cluster.unfinishedRenames()).isEmpty();
     }
 
     @Test
@@ -72,8 +54,7 @@ class VmRenamerTest {
                 old.name(), new VmInput.Rename(new VmName("shop"), old.spec(), old.vm().epoch()));
         cli.output("vm create shop --memory 128M");
 
-        VmRenamer.finishOverdue(
-                renames(), node.cluster, node.cluster, FakeCluster.START_TIME.plusSeconds(60));
+        VmRenamer.finishOverdue(node.cluster, node.cluster, FakeCluster.START_TIME.plusSeconds(60));
 
         assertThat(node.cluster.vms())
                 .filteredOn(vm -> vm.name().equals(old.name()))
@@ -84,7 +65,7 @@ class VmRenamerTest {
                             .isNotEmpty()
                             .isEqualTo(old.vm().upToDateServers());
                 });
-        assertThat(renames().byOldName()).isEmpty();
+        assertThat(node.cluster.unfinishedRenames()).isEmpty();
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskHistory.EpochRange;
+import dev.belay.decision.FormerName;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
@@ -102,7 +103,42 @@ class FormerVmDisksTest {
         Files.createDirectory(paths.directory(VM));
         Files.writeString(paths.directory(VM).resolve("notes.txt"), "admin notes");
         claimDirectoryAndAssertDisksRestored();
-        assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt"))
-                .hasContent("admin notes");
+        assertThat(paths.root().resolve("web.before-e8/notes.txt")).hasContent("admin notes");
+    }
+
+    private static DiskHistory renamedFromWeb() {
+        return new DiskHistory(new Epoch(10), true)
+                .withFormerNames(
+                        List.of(new FormerName(VM, new EpochRange(Epoch.NONE, new Epoch(5)), 10)));
+    }
+
+    @Test
+    void renamedVmTakesItsOwnCopyAndLeavesThatOfItsSuccessor() throws IOException {
+        markers.recordFirstEpoch(VM, new Epoch(7));
+        Files.writeString(paths.diskFile(VM, "root"), "successor");
+        var shop = new VmName("shop");
+        assertThat(DiskCopyInspection.inspect(settings(dir), shop, renamedFromWeb()).firstEpoch())
+                .contains(new Epoch(13));
+
+        new FormerVmDisks(paths, markers, (_, _) -> {})
+                .claimDirectory(shop, new Epoch(16), renamedFromWeb());
+
+        assertThat(paths.diskFile(shop, "root")).hasContent("old");
+        assertThat(markers.firstEpoch(shop)).contains(new Epoch(13));
+        assertThat(paths.diskFile(VM, "root")).hasContent("successor");
+    }
+
+    @Test
+    void moveThatCrashInterruptedIsCompleted() throws IOException {
+        var shop = new VmName("shop");
+        Files.move(
+                paths.root().resolve("web.before-e7"),
+                paths.stagingDirectory(shop, new Epoch(13), VM));
+
+        new FormerVmDisks(paths, markers, (_, _) -> {})
+                .claimDirectory(shop, new Epoch(17), renamedFromWeb());
+
+        assertThat(paths.diskFile(shop, "root")).hasContent("old");
+        assertThat(markers.firstEpoch(shop)).contains(new Epoch(13));
     }
 }

@@ -72,6 +72,7 @@ class RolledBackDiskCopiesTest {
      */
     @Test
     void inheritingVmCannotStartFromRolledBackCopies() throws IOException {
+        OpenCopy.supersede(diskCopies.paths().directory(VM));
         var spec = VmSpec.of(new VmName("new-vm"), 64).withDisks(SPEC.disks());
         var inheritance =
                 new DiskHistory.Inheritance(

@@ -2,18 +2,24 @@ package dev.belay.persistence.kryo;
 
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
+import dev.belay.cluster.SavedModel;
+import dev.belay.decision.FormerName;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupDamage;
+import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
+import dev.belay.decision.vm.state.Handover;
+import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.VerificationRequest;
 import dev.belay.server.ServerQueryHandler;
 
 /**
  * Registers the Kryo types for VM snapshots, reverts and backup locks. The class IDs 800 to 849 are
- * shared with {@link DecisionTypes}. The IDs 1110 to 1129 are for damage and verification.
+ * shared with {@link DecisionTypes}. The IDs 1110 to 1129 are for damage, verification, renames and
+ * gaps in jobs.
  *
  * <p>A persisted type is stored in the journal under its registered name. A nested type occurs only
  * inside other objects. The argument of {@code since} is the cluster version that introduced the
@@ -50,6 +56,34 @@ final class BackupTypes {
                 since(5));
         registry.nested(1112, BackupPlanInput.RecordDamage.class, since(5));
         registry.nested(1113, VerificationRequest.class, since(5));
+        registry.nested(1115, FormerName.class, since(5));
+        registry.nested(1116, Handover.class, since(5));
+        registry.nested(1117, VmInput.HandOverDisks.class, since(5));
+        registry.nested(1118, VmInput.CompleteRename.class, since(5));
+        registry.persisted(1119, "vm.RenameCompleted/1", VmEvent.RenameCompleted.class, since(5));
+        registry.nested(1120, BackupJobs.AcknowledgeGaps.class, since(5));
+        registry.persisted(
+                1121,
+                "cluster.BackupGapsAcknowledged/1",
+                BackupJobs.BackupGapsAcknowledged.class,
+                since(5));
+        registry.persisted(
+                1122, "checkpoint.SavedJobMembers/1", SavedModel.SavedJobMembers.class, since(5));
+        registry.message(
+                1123,
+                "node.CheckBackupTarget",
+                ServerQueryHandler.CheckBackupTarget.class,
+                since(5));
+        registry.message(
+                1124,
+                "node.BackupTargetChecked",
+                ServerQueryHandler.BackupTargetChecked.class,
+                since(5));
+        registry.persisted(
+                1125, "cluster.BackupsPaused/1", BackupJobs.BackupsPaused.class, since(5));
+        registry.nested(1126, BackupJobs.ResumeBackups.class, since(5));
+        registry.persisted(
+                1127, "cluster.BackupsResumed/1", BackupJobs.BackupsResumed.class, since(5));
         registry.message(
                 1114, "node.VerifyDueBackups", ServerQueryHandler.VerifyDueBackups.class, since(5));
     }

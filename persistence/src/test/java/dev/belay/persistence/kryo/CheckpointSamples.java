@@ -101,7 +101,8 @@ final class CheckpointSamples {
                         List.of("/backup/web-0/data.qcow2"),
                         List.of("web-1"),
                         Optional.of(vm),
-                        true),
+                        true,
+                        List.of()),
                 new SavedModel.SavedOwner(
                         List.of("/backup"),
                         List.of(
@@ -112,7 +113,12 @@ final class CheckpointSamples {
                                         ALPHA, 2, 1, "/backup/web-1", "data.qcow2 is missing"))),
                 new SavedModel.SavedBackup(3, "web-1", List.of("data"), Optional.of(AT)),
                 new SavedModel.SavedOwnedVm(
-                        3, "id", SPEC, Optional.of(new VmEvent.VmDeleted(AT, new Epoch(7))), true),
+                        3,
+                        "id",
+                        SPEC,
+                        Optional.of(new VmEvent.VmDeleted(AT, new Epoch(7))),
+                        true,
+                        0),
                 new JobResults(
                         new ScheduledJob(
                                 "all",

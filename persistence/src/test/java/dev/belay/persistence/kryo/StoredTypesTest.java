@@ -2,6 +2,7 @@ package dev.belay.persistence.kryo;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.SavedModel;
 import dev.belay.decision.Component;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyComparison;
@@ -14,6 +15,7 @@ import dev.belay.decision.DiskRange;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.FormerName;
 import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.QemuInfo;
@@ -66,6 +68,8 @@ import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.task.ClusterTasks;
 import dev.belay.decision.task.TaskRecord;
 import dev.belay.decision.task.TaskState;
+import dev.belay.decision.vm.state.CopyHealth;
+import dev.belay.decision.vm.state.Handover;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -1081,6 +1085,40 @@ class StoredTypesTest {
                 new VmEvent.NicsReconnected(
                         TIMESTAMP,
                         List.of(new NicSpec("br1", "52:54:00:00:00:01", Optional.empty()))));
+        samples.put(
+                "vm.RenameCompleted/1",
+                new VmEvent.RenameCompleted(
+                        TIMESTAMP,
+                        new VmName("web"),
+                        Optional.of(
+                                new OrphanedDisks(
+                                        List.of(),
+                                        Set.of(),
+                                        List.of(
+                                                new DiskHistory.EpochRange(
+                                                        new Epoch(4), new Epoch(6))),
+                                        false,
+                                        List.of(
+                                                new FormerName(
+                                                        new VmName("www"),
+                                                        new DiskHistory.EpochRange(
+                                                                Epoch.NONE, new Epoch(1)),
+                                                        4)))),
+                        new Handover(
+                                List.of(),
+                                new Vm.FailureHistory(0, 2, Optional.empty(), List.of()),
+                                CopyHealth.UNKNOWN,
+                                true,
+                                false)));
+        samples.put(
+                "cluster.BackupGapsAcknowledged/1",
+                new BackupJobs.BackupGapsAcknowledged(
+                        TIMESTAMP, "all", List.of(new VmName("web"))));
+        samples.put("cluster.BackupsPaused/1", new BackupJobs.BackupsPaused(TIMESTAMP));
+        samples.put("cluster.BackupsResumed/1", new BackupJobs.BackupsResumed(TIMESTAMP));
+        samples.put(
+                "checkpoint.SavedJobMembers/1",
+                new SavedModel.SavedJobMembers("all", List.of("a"), List.of("b")));
         samples.put("cluster.state.CapacityPolicy/1", new CapacityPolicy(true));
         samples.put(
                 "cluster.CapacityPolicySet/1",

@@ -1,16 +1,18 @@
 package dev.belay.decision.vm.lifecycle;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.FormerName;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.DiskChange;
+import dev.belay.decision.vm.state.Handover;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.DesiredState;
 import dev.belay.model.VmName;
-import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -20,6 +22,9 @@ import java.util.Optional;
  * disks. In that order, two VMs never own them at once (safety rule 44).
  */
 public final class VmRename {
+    /** Until a VM has run, none of its former names may be forgotten. */
+    private static final int MAX_FORMER_NAMES = 40;
+
     private VmRename() {}
 
     static Decision<VmEvent, VmAction> decide(
@@ -35,7 +40,7 @@ public final class VmRename {
             return Decision.conflict(
                     "Cannot rename VM '%s'. %s".formatted(state.name(), obstacle.get()));
         }
-        var renamed = event(builder.at(), vm, request.to());
+        var renamed = event(builder.at(), vm, request.to(), request.handsOver());
         return builder.addEvent(renamed)
                 .addEvent(new VmEvent.VmDeleted(builder.at(), vm.epoch()))
                 .build();
@@ -57,30 +62,76 @@ public final class VmRename {
                 || !vm.epoch().equals(request.baseEpoch())) {
             return Optional.of("It was just changed by someone else. Review it and try again");
         }
+        var names = vm.diskHistory().formerNames();
         return vm.diskHistory()
                 .inheritance()
-                .map(inheritance ->
+                .map(DiskHistory.Inheritance::vm)
+                .or(() -> names.stream().skip(MAX_FORMER_NAMES).map(FormerName::vm).findFirst())
+                .map(
                         "Its disks are still stored under the name '%s'. Start it once first"
-                                .formatted(inheritance.vm()));
+                                ::formatted);
+    }
+
+    static Decision<VmEvent, VmAction> handOver(
+            VmState.Absent state, VmDecisionContext context, VmInput.HandOverDisks request) {
+        if (!state.orphanedDisks().contains(request.disks())) {
+            return Decision.conflict("Another VM has just taken these disks");
+        }
+        if (request.disks().formerNames().size() > MAX_FORMER_NAMES) {
+            return Decision.conflict(
+                    "These disks have changed their name too often. Reuse them under their last name, and start that VM once");
+        }
+        return Decision.accepted(event(context.at(), state, request));
+    }
+
+    /** Checks nothing, because the old name has already given up the disks. */
+    static Decision<VmEvent, VmAction> complete(
+            VmState.Absent state, VmDecisionContext context, VmInput.CompleteRename request) {
+        return new VmDecisionBuilder(context, state)
+                .addEvent(new VmEvent.VmCreated(context.at(), request.spec(), DesiredState.STOPPED))
+                .addEvent(
+                        new VmEvent.RenameCompleted(
+                                context.at(),
+                                request.from(),
+                                request.disks(),
+                                (Handover) request.handover()))
+                .build();
+    }
+
+    public static VmEvent.VmRenamed event(
+            Instant at, VmState.Absent state, VmInput.HandOverDisks request) {
+        return new VmEvent.VmRenamed(
+                at,
+                request.heir(),
+                Optional.of(request.disks()),
+                Optional.of(Handover.of(state, request.disks())));
     }
 
     /** Keeps the cloud-init instance, so that the guest does not set itself up again. */
-    public static VmEvent.VmRenamed event(Instant at, Vm vm, VmName newName) {
+    public static VmEvent.VmRenamed event(Instant at, Vm vm, VmName newName, boolean handsOver) {
         var spec = vm.spec();
+        var disks =
+                DiskChange.orphanedDisksAfterDeletion(vm).stream()
+                        .filter(orphans -> !vm.diskHistory().orphanedDisks().contains(orphans))
+                        .findFirst();
         return new VmEvent.VmRenamed(
                 at,
                 spec.withName(newName)
                         .withCloudInit(
                                 spec.cloudInit()
                                         .map(data -> data.withDefaultInstanceId(spec.name()))),
-                DiskChange.orphanedDisksAfterDeletion(vm).stream()
-                        .filter(disks -> !vm.diskHistory().orphanedDisks().contains(disks))
-                        .findFirst());
+                disks,
+                Optional.of(Handover.of(vm, disks)).filter(_ -> handsOver));
     }
 
     /** Returns the request that completes a rename. */
     public static VmInput.Request creation(
-            VmName oldName, VmSpec spec, Optional<OrphanedDisks> disks) {
+            VmName oldName, VmName newName, VmEvent.VmRenamed renamed) {
+        var spec = renamed.spec().withName(newName);
+        var disks = renamed.disks();
+        if (renamed.handover().isPresent()) {
+            return new VmInput.CompleteRename(oldName, spec, disks, renamed.handover().get());
+        }
         return disks.isEmpty()
                 ? new VmInput.Create(spec, false)
                 : new VmInput.CreateWithDisks(

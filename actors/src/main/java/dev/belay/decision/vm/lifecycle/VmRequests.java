@@ -53,7 +53,9 @@ final class VmRequests {
         return switch (request) {
             case VmInput.KeepHardware(var startOrStop) ->
                     decide(state, context, startOrStop, PendingChanges::hold);
-            case VmInput.Create _, VmInput.CreateWithDisks _ ->
+            case VmInput.HandOverDisks _ ->
+                    conflict("VM '%s' exists again. Review it and try again".formatted(name));
+            case VmInput.Create _, VmInput.CreateWithDisks _, VmInput.CompleteRename _ ->
                     new Rejected<>(
                             Reason.EXISTS,
                             "A VM named '%s' already exists. To change it: belay vm change -f <file>"

@@ -125,6 +125,8 @@ public final class VmStateMachine {
         return switch (input) {
             case VmInput.Create request -> VmCreation.create(state, context, request);
             case VmInput.CreateWithDisks request -> VmCreation.create(state, context, request);
+            case VmInput.HandOverDisks request -> VmRename.handOver(state, context, request);
+            case VmInput.CompleteRename request -> VmRename.complete(state, context, request);
             case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
             // This replica survived the VM's deletion, because its server was unreachable at the
             // time.

@@ -270,4 +270,12 @@ public record CopyHealth(
     CopyHealth withoutCopies() {
         return UNKNOWN.withIncidents(incidents);
     }
+
+    /** Lets any report under the VM's new name replace these, whatever its epoch. */
+    CopyHealth afterRename() {
+        return withCopies(
+                copies.stream()
+                        .map(copy -> new Copy(copy.server(), Epoch.NONE, 0, copy.check()))
+                        .toList());
+    }
 }

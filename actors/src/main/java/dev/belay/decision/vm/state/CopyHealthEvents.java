@@ -47,6 +47,8 @@ final class CopyHealthEvents {
                     when !diskNames(before.spec()).containsAll(diskNames(spec)) ->
                     health.withEqual(List.of());
             case VmEvent.VmReverted _ -> health.withoutCopies();
+            case VmEvent.RenameCompleted completed ->
+                    completed.handover().copyHealth().afterRename();
             case VmEvent.VmStarted _ -> health.withChosen(Optional.empty());
             default -> health;
         };

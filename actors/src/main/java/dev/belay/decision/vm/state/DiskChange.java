@@ -127,7 +127,8 @@ public final class DiskChange {
                                                 disks,
                                                 vm.upToDateServers(),
                                                 vm.diskHistory().ownedEpochs(vm.epoch()),
-                                                false)),
+                                                false,
+                                                vm.diskHistory().formerNames())),
                                 vm.diskHistory().orphanedDisks().stream())
                         .toList();
     }
@@ -178,7 +179,8 @@ public final class DiskChange {
                             List.of(disk),
                             vm.upToDateServers(),
                             vm.diskHistory().ownedEpochs(vm.epoch()),
-                            true));
+                            true,
+                            vm.diskHistory().formerNames()));
         }
     }
 

@@ -28,7 +28,13 @@ final class OutdatedCopyChoice {
         var kept = new EpochRange(new Epoch(firstEpoch.value() - 1), firstEpoch);
         var history =
                 new DiskHistory(
-                        vm.epoch(), true, List.of(kept), List.of(), List.of(), Optional.empty());
+                                vm.epoch(),
+                                true,
+                                List.of(kept),
+                                List.of(),
+                                List.of(),
+                                Optional.empty())
+                        .withFormerNames(before.formerNames());
         // Skip an epoch, because orphaned disks are identified by their last epoch.
         var epoch = vm.epoch().next();
         var orphans = new ArrayList<OrphanedDisks>();
@@ -41,7 +47,11 @@ final class OutdatedCopyChoice {
                         disks.upToDateServers().contains(server) ? Set.of(server) : Set.of();
                 orphans.add(
                         new OrphanedDisks(
-                                disks.disks(), servers, history.ownedEpochs(epoch), true));
+                                disks.disks(),
+                                servers,
+                                history.ownedEpochs(epoch),
+                                true,
+                                before.formerNames()));
             }
         }
         return vm.withEpoch(epoch)
@@ -63,6 +73,11 @@ final class OutdatedCopyChoice {
                 epochs.add(range);
             }
         }
-        return new OrphanedDisks(disks.disks(), disks.upToDateServers(), epochs, disks.detached());
+        return new OrphanedDisks(
+                disks.disks(),
+                disks.upToDateServers(),
+                epochs,
+                disks.detached(),
+                disks.formerNames());
     }
 }

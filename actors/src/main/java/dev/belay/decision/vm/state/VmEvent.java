@@ -71,7 +71,21 @@ public sealed interface VmEvent extends JournalEvent {
      *
      * @param disks the mirrored disks that the new VM inherits, if they hold data
      */
-    record VmRenamed(Instant at, VmSpec spec, Optional<OrphanedDisks> disks) implements VmEvent {}
+    record VmRenamed(
+            Instant at,
+            VmSpec spec,
+            Optional<OrphanedDisks> disks,
+            @Since(5) Optional<Handover> handover)
+            implements VmEvent {
+        public VmRenamed(Instant at, VmSpec spec, Optional<OrphanedDisks> disks) {
+            this(at, spec, disks, Optional.empty());
+        }
+    }
+
+    /** A VM that was just created has taken what a {@link VmRenamed} handed over. */
+    record RenameCompleted(
+            Instant at, VmName from, Optional<OrphanedDisks> disks, Handover handover)
+            implements VmEvent {}
 
     @WireName("DesireChanged")
     record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting)

@@ -65,6 +65,10 @@ public final class VmEventHandler {
             var vm = Vm.create(spec, desired, lastEpoch, orphanedDisks);
             return desired == DesiredState.RUNNING ? new Waiting(vm, List.of()) : new Stopped(vm);
         }
+        if (event instanceof VmEvent.VmRenamed(_, _, var disks, var handover)
+                && handover.isPresent()) {
+            return handover.get().giveUp(state, disks);
+        }
         if (!(state instanceof Present present)) {
             throw corruptHistory(state, event);
         }
@@ -129,6 +133,8 @@ public final class VmEventHandler {
                     withVm(state, vm.withReconnectedNics(nics));
             case VmEvent.PendingChangeHeld _ -> withVm(state, vm.withPendingChangeHeld());
             case VmEvent.VmRenamed _ -> state;
+            case VmEvent.RenameCompleted(_, var from, var disks, var handover) ->
+                    withVm(state, DiskChange.apply(handover.takeOver(vm, from, disks), vm.spec()));
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
                 // A start that only cancels a postponed stop leaves the guest running.
                 boolean isRestart =
