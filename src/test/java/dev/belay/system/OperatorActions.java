@@ -347,7 +347,7 @@ final class OperatorActions {
         remove(vm);
         var oldName = vm.name;
         vm.name = model.pick(model.freeNames());
-        
+
         cluster.belay(
                 "vm create -f %s --with-old-disks=e%d --with-disks-of %s"
                         .formatted(fileOf(vm), vm.lastEpoch, oldName));

@@ -38,7 +38,9 @@ final class RevertHistory {
                                         .anyMatch(disk ->
                                                 disk.name().equals(old.name())
                                                         && !disk.isInSamePlaceAs(old)));
-        setReplacedDisks(name, Stream.concat(replacedDisks(name).stream(), moved)
+        setReplacedDisks(
+                name,
+                Stream.concat(replacedDisks(name).stream(), moved)
                         .distinct()
                         .limit(MAX_REPLACED_DISKS)
                         .toList());
@@ -79,10 +81,10 @@ final class RevertHistory {
     }
 
     private void setReplacedDisks(VmName name, List<DiskSpec> disks) {
-replacedDisks.compute(name, (_, _) -> disks.isEmpty() ? null : disks);
-}
+        replacedDisks.compute(name, (_, _) -> disks.isEmpty() ? null : disks);
+    }
 
-void forgetReplacedDisks(VmName name) {
+    void forgetReplacedDisks(VmName name) {
         replacedDisks.remove(name);
     }
 

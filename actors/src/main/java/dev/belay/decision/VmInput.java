@@ -102,11 +102,8 @@ public sealed interface VmInput {
 
     /** Creates the stopped VM to which another name has handed over. */
     record CompleteRename(
-            VmName from, VmSpec spec, Optional<OrphanedDisks> disks, Heritage handover)
+            VmName from, VmSpec spec, Optional<OrphanedDisks> disks, Handover handover)
             implements Request {}
-
-    /** Stands for the handover record, which is part of the higher layer of VM state. */
-    interface Heritage {}
 
     /** A {@link Start} or {@link Stop} that leaves a pending change pending. */
     record KeepHardware(Request request) implements Request {}

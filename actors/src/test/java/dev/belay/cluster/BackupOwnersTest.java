@@ -6,7 +6,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
-import dev.belay.decision.vm.state.Handover;
+import dev.belay.decision.vm.state.Handovers;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.BackupOptions;
@@ -167,7 +167,7 @@ class BackupOwnersTest {
         var shop = SPEC.withName(new VmName("shop"));
         createVm(shop);
         var handover =
-                Handover.of(Vm.create(SPEC, DesiredState.STOPPED, Epoch.NONE), Optional.empty());
+                Handovers.of(Vm.create(SPEC, DesiredState.STOPPED, Epoch.NONE), Optional.empty());
         owners.apply(
                 shop, new VmEvent.RenameCompleted(EVENT_TIME, WEB, Optional.empty(), handover));
         var fetched = SPEC.withDisks(List.of(ROOT.withPath("/fetched/web-0/root.qcow2")));

@@ -62,7 +62,9 @@ record AdminClient(
     public CompletionStage<Reply<VmState>> request(
             VmName vm, VmInput.Request request, AuditRecord audit) {
         boolean isCreate =
-                request instanceof VmInput.Create || request instanceof VmInput.CreateWithDisks || request instanceof VmInput.CompleteRename;
+                request instanceof VmInput.Create
+                        || request instanceof VmInput.CreateWithDisks
+                        || request instanceof VmInput.CompleteRename;
         return (isCreate ? CompletableFuture.completedFuture(true) : vmNames.hasEverExisted(vm))
                 .thenCompose(shouldSend ->
                         shouldSend

@@ -2,10 +2,12 @@ package dev.belay.installed;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
@@ -17,6 +19,7 @@ import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.runtime.Manifest;
 import java.io.IOException;
+import java.lang.reflect.RecordComponent;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
@@ -94,7 +97,10 @@ class ReleasedFilesTest {
                 .containsExactly("belay.alerts.command");
     }
 
-    /** The last release would ignore a new record component, and fail on a new enum constant. */
+    /**
+     * The last release would ignore a new record component that has no version, and fail on a new
+     * enum constant.
+     */
     @ParameterizedTest
     @MethodSource("vmStateFileTypes")
     void vmStateFilesHaveSameMembersAsInLastRelease(Class<?> type, String nameInLastRelease)
@@ -115,13 +121,21 @@ class ReleasedFilesTest {
                 Arguments.of(PairState.Stage.class, LAST_RELEASE_PAIR_STATE + "$Stage"));
     }
 
+    private static boolean isUnusedUntilUpdateIsFinal(RecordComponent component) {
+        var since = component.getAnnotation(Since.class);
+        return since != null && since.value() > ClusterVersion.OLDEST;
+    }
+
     private static List<String> memberNames(Class<?> type) {
         return type.isEnum()
                 ? Stream.of(type.getEnumConstants())
                         .map(constant -> WireNames.of((Enum<?>) constant))
                         .sorted()
                         .toList()
-                : Stream.of(type.getRecordComponents()).map(WireNames::of).toList();
+                : Stream.of(type.getRecordComponents())
+                        .filter(component -> !isUnusedUntilUpdateIsFinal(component))
+                        .map(WireNames::of)
+                        .toList();
     }
 
     @Test

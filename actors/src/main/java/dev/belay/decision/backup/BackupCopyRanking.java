@@ -1,8 +1,8 @@
 package dev.belay.decision.backup;
 
 import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
-import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.ServerName;
 import java.util.Comparator;

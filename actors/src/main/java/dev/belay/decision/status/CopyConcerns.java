@@ -2,9 +2,9 @@ package dev.belay.decision.status;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.vm.explanation.CopyExplanation;
-import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.VmState.Present;
 import java.time.Duration;
 import java.time.Instant;

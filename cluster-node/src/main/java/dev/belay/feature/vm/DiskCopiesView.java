@@ -1,8 +1,8 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.vm.explanation.CopyExplanation;
-import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ServerName;
 import java.time.Instant;

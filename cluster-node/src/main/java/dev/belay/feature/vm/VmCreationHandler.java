@@ -475,7 +475,10 @@ record VmCreationHandler(
         var files = HandlerGroup.await(pendingFiles);
         var availableDisks = DiskReuse.findAvailable(sourceVm, state, files, reader.vms());
         var selected = diskReuse.select(availableDisks.orphanedDisks());
-        var withSources = selected.isEmpty() ? spec : RestoredDisks.keepIn(spec, spec.withDisks(selected.getFirst().disks()));
+        var withSources =
+                selected.isEmpty()
+                        ? spec
+                        : RestoredDisks.keepIn(spec, spec.withDisks(selected.getFirst().disks()));
         DroppedImageCheck.rejectShrinking(withSources, sourceVm, selected, files);
         return diskReuse.toCreateRequest(withSources, start, availableDisks);
     }

@@ -9,6 +9,7 @@ import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.vm.lifecycle.VmRename;
 import dev.belay.decision.vm.state.DiskChange;
+import dev.belay.decision.vm.state.Handovers;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -150,12 +151,11 @@ public record VmRenamer(VmCreationHandler handler) {
         var spec = request.heir();
         var renamed = VmRename.event(Instant.now(), state, request);
         var heir =
-                renamed.handover()
-                        .orElseThrow()
-                        .takeOver(
-                                Vm.create(spec, DesiredState.STOPPED, Epoch.NONE),
-                                oldName,
-                                renamed.disks());
+                Handovers.takeOver(
+                        renamed.handover().orElseThrow(),
+                        Vm.create(spec, DesiredState.STOPPED, Epoch.NONE),
+                        oldName,
+                        renamed.disks());
         DiskChange.rejectionReason(heir, spec)
                 .ifPresent(reason -> {
                     throw new ProblemException(

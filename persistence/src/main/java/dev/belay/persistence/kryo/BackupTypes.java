@@ -4,6 +4,7 @@ import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.cluster.SavedModel;
 import dev.belay.decision.FormerName;
+import dev.belay.decision.Handover;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupJobs;
@@ -11,7 +12,6 @@ import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
-import dev.belay.decision.vm.state.Handover;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.VerificationRequest;
 import dev.belay.server.ServerQueryHandler;

@@ -4,12 +4,12 @@ import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyComparison;
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.DiskPosition;
 import dev.belay.decision.DiskRange;
 import dev.belay.decision.ExpectedCopy;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.persistence.kryo.KryoTypes.Registry;
 import dev.belay.replica.ComparisonRequest;

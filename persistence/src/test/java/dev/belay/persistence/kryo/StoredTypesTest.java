@@ -6,6 +6,7 @@ import dev.belay.cluster.SavedModel;
 import dev.belay.decision.Component;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyComparison;
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.DiskHistory;
@@ -16,6 +17,7 @@ import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.FencingProof;
 import dev.belay.decision.FormerName;
+import dev.belay.decision.Handover;
 import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.QemuInfo;
@@ -68,8 +70,6 @@ import dev.belay.decision.shutdown.ClusterShutdown;
 import dev.belay.decision.task.ClusterTasks;
 import dev.belay.decision.task.TaskRecord;
 import dev.belay.decision.task.TaskState;
-import dev.belay.decision.vm.state.CopyHealth;
-import dev.belay.decision.vm.state.Handover;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -1104,12 +1104,7 @@ class StoredTypesTest {
                                                         new DiskHistory.EpochRange(
                                                                 Epoch.NONE, new Epoch(1)),
                                                         4)))),
-                        new Handover(
-                                List.of(),
-                                new Vm.FailureHistory(0, 2, Optional.empty(), List.of()),
-                                CopyHealth.UNKNOWN,
-                                true,
-                                false)));
+                        new Handover(List.of(), 2, List.of(), CopyHealth.UNKNOWN, true, false)));
         samples.put(
                 "cluster.BackupGapsAcknowledged/1",
                 new BackupJobs.BackupGapsAcknowledged(

@@ -1,7 +1,7 @@
 package dev.belay.decision.vm.explanation;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
-import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;

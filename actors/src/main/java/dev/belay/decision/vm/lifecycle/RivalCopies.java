@@ -1,8 +1,8 @@
 package dev.belay.decision.vm.lifecycle;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.state.CopyHealth;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.ServerName;
 import java.util.stream.Stream;

@@ -6,7 +6,7 @@ import dev.belay.decision.FormerName;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.DiskChange;
-import dev.belay.decision.vm.state.Handover;
+import dev.belay.decision.vm.state.Handovers;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -91,10 +91,7 @@ public final class VmRename {
                 .addEvent(new VmEvent.VmCreated(context.at(), request.spec(), DesiredState.STOPPED))
                 .addEvent(
                         new VmEvent.RenameCompleted(
-                                context.at(),
-                                request.from(),
-                                request.disks(),
-                                (Handover) request.handover()))
+                                context.at(), request.from(), request.disks(), request.handover()))
                 .build();
     }
 
@@ -104,7 +101,7 @@ public final class VmRename {
                 at,
                 request.heir(),
                 Optional.of(request.disks()),
-                Optional.of(Handover.of(state, request.disks())));
+                Optional.of(Handovers.of(state, request.disks())));
     }
 
     /** Keeps the cloud-init instance, so that the guest does not set itself up again. */
@@ -121,7 +118,7 @@ public final class VmRename {
                                 spec.cloudInit()
                                         .map(data -> data.withDefaultInstanceId(spec.name()))),
                 disks,
-                Optional.of(Handover.of(vm, disks)).filter(_ -> handsOver));
+                Optional.of(Handovers.of(vm, disks)).filter(_ -> handsOver));
     }
 
     /** Returns the request that completes a rename. */

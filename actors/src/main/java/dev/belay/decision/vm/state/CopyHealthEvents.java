@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.spec.DiskSpec;

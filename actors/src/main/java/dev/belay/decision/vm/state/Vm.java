@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;

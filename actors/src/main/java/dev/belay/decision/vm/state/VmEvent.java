@@ -6,6 +6,7 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.FencingProof;
+import dev.belay.decision.Handover;
 import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.RefusalReason;

@@ -67,7 +67,7 @@ public final class VmEventHandler {
         }
         if (event instanceof VmEvent.VmRenamed(_, _, var disks, var handover)
                 && handover.isPresent()) {
-            return handover.get().giveUp(state, disks);
+            return Handovers.giveUp(handover.get(), state, disks);
         }
         if (!(state instanceof Present present)) {
             throw corruptHistory(state, event);
@@ -134,7 +134,10 @@ public final class VmEventHandler {
             case VmEvent.PendingChangeHeld _ -> withVm(state, vm.withPendingChangeHeld());
             case VmEvent.VmRenamed _ -> state;
             case VmEvent.RenameCompleted(_, var from, var disks, var handover) ->
-                    withVm(state, DiskChange.apply(handover.takeOver(vm, from, disks), vm.spec()));
+                    withVm(
+                            state,
+                            DiskChange.apply(
+                                    Handovers.takeOver(handover, vm, from, disks), vm.spec()));
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
                 // A start that only cancels a postponed stop leaves the guest running.
                 boolean isRestart =

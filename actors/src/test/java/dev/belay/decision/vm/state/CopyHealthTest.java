@@ -22,6 +22,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopyComparison;
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.DiskPosition;
 import dev.belay.decision.ExpectedCopy;

@@ -49,7 +49,12 @@ class HandoverTest {
                 var newName = new VmName(String.valueOf((char) ('a' + random.nextInt(3))));
                 long strangersEpoch = lastEpochs.getOrDefault(newName, 0L) + 1;
                 var disks = Optional.of(DiskChange.orphanedDisksAfterDeletion(vm).getFirst());
-                vm = Handover.of(vm, disks).takeOver(create(newName, strangersEpoch), name, disks);
+                vm =
+                        Handovers.takeOver(
+                                Handovers.of(vm, disks),
+                                create(newName, strangersEpoch),
+                                name,
+                                disks);
 
                 var history = vm.diskHistory();
                 var epochs =
@@ -71,7 +76,9 @@ class HandoverTest {
         var web = new VmName("web");
         var old = create(web, 0).withEpoch(new Epoch(2)).withUpToDateDisksOn(ALPHA);
         var disks = Optional.of(DiskChange.orphanedDisksAfterDeletion(old).getFirst());
-        var vm = Handover.of(old, disks).takeOver(create(new VmName("shop"), 7), web, disks);
+        var vm =
+                Handovers.takeOver(
+                        Handovers.of(old, disks), create(new VmName("shop"), 7), web, disks);
 
         var chosen =
                 OutdatedCopyChoice.apply(

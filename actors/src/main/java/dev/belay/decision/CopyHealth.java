@@ -1,11 +1,5 @@
-package dev.belay.decision.vm.state;
+package dev.belay.decision;
 
-import dev.belay.decision.CopyCheck;
-import dev.belay.decision.CopyComparison;
-import dev.belay.decision.CopyVerdict;
-import dev.belay.decision.DiskPosition;
-import dev.belay.decision.DiskRange;
-import dev.belay.decision.ExpectedCopy;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
@@ -146,7 +140,7 @@ public record CopyHealth(
     }
 
     /** The expected counter never falls, or a refused copy would pass at the next attempt. */
-    CopyHealth afterCheck(Instant at, ReplicaId replica, long sequence, CopyCheck check) {
+    public CopyHealth afterCheck(Instant at, ReplicaId replica, long sequence, CopyCheck check) {
         var server = replica.server();
         long counter = Math.max(check.counter(), checkOn(server).counter());
         var copy =
@@ -166,11 +160,11 @@ public record CopyHealth(
                 .build();
     }
 
-    CopyHealth keeping(ServerName server) {
+    public CopyHealth keeping(ServerName server) {
         return withKept(Stream.concat(kept.stream(), Stream.of(server)).distinct().toList());
     }
 
-    CopyHealth afterSync(ServerName target) {
+    public CopyHealth afterSync(ServerName target) {
         return with().kept(kept.stream().filter(server -> !server.equals(target)).toList())
                 .equal(List.of())
                 .dispute(Optional.empty())
@@ -178,14 +172,14 @@ public record CopyHealth(
     }
 
     /** Changes nothing before the first report, because an earlier release must store the state. */
-    CopyHealth afterOrderlySplit(Set<ServerName> servers) {
+    public CopyHealth afterOrderlySplit(Set<ServerName> servers) {
         return trackedSince.isEmpty()
                 ? this
                 : withEqual(
                         servers.stream().sorted(Comparator.comparing(ServerName::value)).toList());
     }
 
-    CopyHealth afterComparison(Instant at, List<ServerName> servers, CopyComparison result) {
+    public CopyHealth afterComparison(Instant at, List<ServerName> servers, CopyComparison result) {
         var earlier =
                 dispute.stream()
                         .flatMap(open -> open.ranges().stream())
@@ -213,7 +207,7 @@ public record CopyHealth(
                 .build();
     }
 
-    CopyHealth withIncident(Incident incident) {
+    public CopyHealth withIncident(Incident incident) {
         return withIncidents(
                 Stream.concat(incidents.stream(), Stream.of(incident))
                         .skip(Math.max(0, incidents.size() + 1 - MAX_INCIDENTS))
@@ -221,7 +215,7 @@ public record CopyHealth(
     }
 
     /** Disowns the other copies. The chosen one keeps its counter, which reveals a rollback. */
-    CopyHealth afterChoice(ServerName server, boolean acceptsAsIs) {
+    public CopyHealth afterChoice(ServerName server, boolean acceptsAsIs) {
         var copy =
                 copyOn(server)
                         .map(known ->
@@ -240,7 +234,7 @@ public record CopyHealth(
                 .build();
     }
 
-    CopyHealth afterAccepting(Instant at, ServerName server, String damage) {
+    public CopyHealth afterAccepting(Instant at, ServerName server, String damage) {
         var incident =
                 new Incident(
                         at.toEpochMilli(),
@@ -253,7 +247,7 @@ public record CopyHealth(
     }
 
     /** Incidents after the choice are news that the operator may not have seen. */
-    CopyHealth afterConfirmation() {
+    public CopyHealth afterConfirmation() {
         var acceptedAt = acceptedDamage.map(Incident::at).orElse(Instant.MIN);
         return with().acceptedDamage(Optional.empty())
                 .incidents(
@@ -267,12 +261,12 @@ public record CopyHealth(
     }
 
     /** Forgets the copies, because the VM has disowned them. */
-    CopyHealth withoutCopies() {
+    public CopyHealth withoutCopies() {
         return UNKNOWN.withIncidents(incidents);
     }
 
     /** Lets any report under the VM's new name replace these, whatever its epoch. */
-    CopyHealth afterRename() {
+    public CopyHealth afterRename() {
         return withCopies(
                 copies.stream()
                         .map(copy -> new Copy(copy.server(), Epoch.NONE, 0, copy.check()))

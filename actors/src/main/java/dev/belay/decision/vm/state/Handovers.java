@@ -1,9 +1,10 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.CopyHealth;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.FormerName;
+import dev.belay.decision.Handover;
 import dev.belay.decision.OrphanedDisks;
-import dev.belay.decision.VmInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -14,31 +15,17 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/**
- * What a VM takes along to another name, beside its specification and its attached disks (safety
- * rule 44).
- *
- * @param detachedDisks they share a directory with the attached disks
- * @param wasDeleted whether the VM was deleted long before
- */
-public record Handover(
-        List<OrphanedDisks> detachedDisks,
-        Vm.FailureHistory failureHistory,
-        CopyHealth copyHealth,
-        boolean hasVmRun,
-        boolean wasDeleted)
-        implements VmInput.Heritage {
-    public Handover {
-        detachedDisks = List.copyOf(detachedDisks);
-    }
+/** Moves a VM to another name (safety rule 44). */
+public final class Handovers {
+    private Handovers() {}
 
     /** Returns what an existing VM hands over with the given disks. */
     public static Handover of(Vm vm, Optional<OrphanedDisks> disks) {
         return new Handover(
                 disks.map(attached -> detachedFrom(attached, vm.diskHistory().orphanedDisks()))
                         .orElse(List.of()),
-                new Vm.FailureHistory(
-                        0, vm.failoverCount(), Optional.empty(), vm.failoverReports()),
+                vm.failoverCount(),
+                vm.failoverReports(),
                 vm.copyHealth(),
                 vm.diskHistory().hasVmRun(),
                 false);
@@ -48,7 +35,8 @@ public record Handover(
     public static Handover of(VmState.Absent state, OrphanedDisks disks) {
         return new Handover(
                 detachedFrom(disks, state.orphanedDisks()),
-                new Vm.FailureHistory(0, 0, Optional.empty(), List.of()),
+                0,
+                List.of(),
                 CopyHealth.UNKNOWN,
                 true,
                 true);
@@ -62,12 +50,12 @@ public record Handover(
     }
 
     /** Returns the old name's state, which can offer the disks to no other VM. */
-    VmState giveUp(VmState state, Optional<OrphanedDisks> disks) {
+    static VmState giveUp(Handover handover, VmState state, Optional<OrphanedDisks> disks) {
         Function<List<OrphanedDisks>, List<OrphanedDisks>> withoutHandedOver =
                 all ->
                         all.stream()
                                 .filter(each ->
-                                        !detachedDisks.contains(each)
+                                        !handover.detachedDisks().contains(each)
                                                 && !disks.equals(Optional.of(each)))
                                 .toList();
         return switch (state) {
@@ -91,15 +79,22 @@ public record Handover(
      * Returns a new VM with the old one's disks, as the old one had specified them. The VM skips
      * one epoch for each of the old one's, so that every server's copy keeps an epoch of its own.
      */
-    public Vm takeOver(Vm vm, VmName oldName, Optional<OrphanedDisks> disks) {
-        var heir = vm.withFailureHistory(failureHistory);
+    public static Vm takeOver(
+            Handover handover, Vm vm, VmName oldName, Optional<OrphanedDisks> disks) {
+        var heir =
+                vm.withFailureHistory(
+                        new Vm.FailureHistory(
+                                0,
+                                handover.failoverCount(),
+                                Optional.empty(),
+                                handover.failoverReports()));
         if (disks.isEmpty()) {
             // Only shared disks can hold data, so any mirrored ones are new.
             var others =
                     vm.spec().disks().stream()
                             .filter(disk -> disk.kind() != DiskKind.MIRRORED)
                             .toList();
-            return hasVmRun
+            return handover.hasVmRun()
                     ? heir.withSpecAndDisks(
                             vm.spec().withDisks(others),
                             Set.of(),
@@ -122,7 +117,7 @@ public record Handover(
         var history = new DiskHistory(vm.epoch(), true).withFormerNames(names);
         var orphans =
                 Stream.concat(
-                                detachedDisks.stream()
+                                handover.detachedDisks().stream()
                                         .map(detached ->
                                                 new OrphanedDisks(
                                                         detached.disks(),
