@@ -91,7 +91,7 @@ const select = (names) => ({ target }) => {
 export function view(/** @type {Page} */ { overview, me }) {
   const [load, backups] = [latest('load'), latest('backups/latest')];
   // A deleted VM may have had the same name.
-  const damaged = new Set(overview.status.concerns.filter(({ remedy }) => !remedy.includes('--deleted')).map(({ id }) => id.match(/^backup-damage\/([^/]+)/)?.[1]));
+  const damaged = new Set(overview.status.concerns.filter(({ todo }) => !todo.includes('--deleted')).map(({ id }) => id.match(/^backup-damage\/([^/]+)/)?.[1]));
   const rows = overview.vms
     .map((vm) => ({
       ...vm,
