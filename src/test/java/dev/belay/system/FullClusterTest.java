@@ -28,11 +28,9 @@ class FullClusterTest {
 
     private void create(String name, int memoryMiB) {
         var spec =
-                "{\"name\": \"%s\", \"memoryMiB\": %d, \"disks\": [{\"name\": \"d\", \"kind\": \"mirrored\", \"sizeMiB\": 8}]}";
-        assertThat(
-                        RawApi.call(lab, "POST", "/api/v1/vms", spec.formatted(name, memoryMiB))
-                                .status())
-                .isEqualTo(201);
+                "{\"name\": \"%s\", \"memoryMiB\": %d, \"disks\": [{\"name\": \"d\", \"kind\": \"mirrored\", \"sizeMiB\": 8}]}"
+                        .formatted(name, memoryMiB);
+        assertThat(RawApi.call(lab, "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
         awaitMirrored(name);
     }
 

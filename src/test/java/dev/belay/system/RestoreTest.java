@@ -92,7 +92,8 @@ class RestoreTest {
         awaitProtected();
         assertThat(guest.diskLineCount()).isEqualTo(1);
         // A server can be a mirror before it has examined its QEMU, which a migration needs.
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> cluster.node(originalServer).hasNonNull("qemu"));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.node(originalServer).hasNonNull("qemu"));
         runVmCommand("move web --wait " + originalServer);
         runVmCommand("stop web --wait");
         runVmCommand("change web --memory 160M");
