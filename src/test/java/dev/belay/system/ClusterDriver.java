@@ -10,6 +10,7 @@ import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 
@@ -263,5 +264,18 @@ record ClusterDriver(Lab lab) {
 
     String overview() {
         return lab.get("/api/v1/overview").orElseThrow().toString();
+    }
+
+    record Result(int exitCode, String output) {}
+
+    /** Runs a command that may fail. */
+    Result tryBelay(String arguments) throws IOException {
+        var process =
+                Script.processBuilder(
+                                ("../../belay " + arguments + " --lab " + lab.name()).split(" "))
+                        .start();
+        var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        System.out.println(output);
+        return new Result(process.onExit().join().exitValue(), output);
     }
 }

@@ -167,13 +167,8 @@ record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
 
     /** Runs a command that must exit with code 1, and returns its output. */
     String failing(String arguments) throws IOException {
-        var process =
-                Script.processBuilder(
-                                ("../../belay " + arguments + " --lab " + cluster.lab().name())
-                                        .split(" "))
-                        .start();
-        var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.onExit().join().exitValue()).as(output).isEqualTo(1);
-        return output;
+        var result = cluster.tryBelay(arguments);
+        assertThat(result.exitCode()).as(result.output()).isEqualTo(1);
+        return result.output();
     }
 }

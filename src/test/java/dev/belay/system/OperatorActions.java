@@ -7,9 +7,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.lab.TestVm;
 import dev.belay.os.Directories;
+import dev.belay.system.ClusterDriver.Result;
 import dev.belay.system.OperatorModel.Machine;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,8 +31,6 @@ final class OperatorActions {
     private final Path image;
     private int counter;
     private Duration clockOffset = Duration.ZERO;
-
-    record Result(int exitCode, String output) {}
 
     OperatorActions(ClusterDriver cluster, OperatorModel model, Path directory) throws IOException {
         this.cluster = cluster;
@@ -69,17 +67,6 @@ final class OperatorActions {
         return actions;
     }
 
-    private Result tryRun(String arguments) throws IOException {
-        var process =
-                Script.processBuilder(
-                                ("../../belay " + arguments + " --lab " + cluster.lab().name())
-                                        .split(" "))
-                        .start();
-        var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        System.out.println(output);
-        return new Result(process.onExit().join().exitValue(), output);
-    }
-
     /** Lists what a refused request must leave alone. */
     private List<String> fingerprint() {
         var lab = cluster.lab();
@@ -107,8 +94,8 @@ final class OperatorActions {
             awaitSettled(vm);
         }
         var before = fingerprint();
-        var result = tryRun(arguments);
-        assertThat(result.exitCode).as("%s: %s", arguments, result.output).isOne();
+        var result = cluster.tryBelay(arguments);
+        assertThat(result.exitCode()).as("%s: %s", arguments, result.output()).isOne();
         assertThat(fingerprint()).as("after the refusal of " + arguments).isEqualTo(before);
     }
 
@@ -160,12 +147,12 @@ final class OperatorActions {
 
     /** Returns the output of the real run, which the dry run must have predicted. */
     private Result apply(Path files) throws IOException {
-        var dryRun = tryRun("apply --dry-run -f " + files);
-        var real = tryRun("apply -f " + files);
-        assertThat(real.exitCode).as(real.output).isEqualTo(dryRun.exitCode);
+        var dryRun = cluster.tryBelay("apply --dry-run -f " + files);
+        var real = cluster.tryBelay("apply -f " + files);
+        assertThat(real.exitCode()).as(real.output()).isEqualTo(dryRun.exitCode());
         Function<Result, List<String>> steps =
                 result ->
-                        result.output
+                        result.output()
                                 .lines()
                                 .filter(line -> line.matches("(create|change|delete) .*"))
                                 .toList();
@@ -192,7 +179,7 @@ final class OperatorActions {
     void create() throws IOException {
         var vm = newMachine(freeName(new Machine("", "")));
         model.existing.add(vm);
-        assertThat(apply(writeAllFiles()).output).contains("1 created, 0 changed");
+        assertThat(apply(writeAllFiles()).output()).contains("1 created, 0 changed");
         vm.isRunning = true;
         vm.hasDisks = true;
         write(vm);
@@ -200,11 +187,11 @@ final class OperatorActions {
 
     private void change(Machine vm) throws IOException {
         vm.description = "change-" + counter++;
-        assertThat(apply(writeAllFiles()).output).contains("0 created, 1 changed");
+        assertThat(apply(writeAllFiles()).output()).contains("0 created, 1 changed");
     }
 
     private void applyUnchangedFiles() throws IOException {
-        assertThat(apply(writeAllFiles()).output).contains("0 created, 0 changed");
+        assertThat(apply(writeAllFiles()).output()).contains("0 created, 0 changed");
     }
 
     /** Each VM would fit on a server, but the two exceed the failover capacity. */
@@ -294,7 +281,7 @@ final class OperatorActions {
         clone.data = Objects.requireNonNull(vm.dataBySnapshot.get(name));
         model.existing.add(clone);
         // The clone gets an IP address of its own.
-        assertThat(apply(writeAllFiles()).output).contains("0 created, 1 changed");
+        assertThat(apply(writeAllFiles()).output()).contains("0 created, 1 changed");
         start(clone);
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.model;
 
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.List;
 import java.util.Optional;
 
@@ -17,6 +18,7 @@ import java.util.Optional;
  *     follow "because"; empty for a trusted copy
  * @param earlierVmIds the IDs that this VM had before it was renamed or created again
  */
+@RecordBuilder
 public record BackupContext(
         String clusterId,
         String vmId,
@@ -25,7 +27,8 @@ public record BackupContext(
         @WireName("recorded") List<String> recordedBackupNames,
         @WireName("previous") List<StoredBackup> latestBackupPerServer,
         @Since(5) Optional<String> sourceDoubt,
-        @Since(5) List<String> earlierVmIds) {
+        @Since(5) List<String> earlierVmIds)
+        implements BackupContextBuilder.With {
     public BackupContext {
         sourceImages = List.copyOf(sourceImages);
         recordedBackupNames = List.copyOf(recordedBackupNames);
@@ -49,29 +52,5 @@ public record BackupContext(
                 latestBackupPerServer,
                 Optional.empty(),
                 List.of());
-    }
-
-    public BackupContext withSourceDoubt(Optional<String> doubt) {
-        return new BackupContext(
-                clusterId,
-                vmId,
-                options,
-                sourceImages,
-                recordedBackupNames,
-                latestBackupPerServer,
-                doubt,
-                earlierVmIds);
-    }
-
-    public BackupContext withEarlierVmIds(List<String> ids) {
-        return new BackupContext(
-                clusterId,
-                vmId,
-                options,
-                sourceImages,
-                recordedBackupNames,
-                latestBackupPerServer,
-                sourceDoubt,
-                ids);
     }
 }
