@@ -30,6 +30,7 @@ import dev.belay.replica.ServerInspector;
 import dev.belay.replica.SharedDiskCopy;
 import dev.belay.replica.SharedDiskProbe;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -469,10 +470,21 @@ public final class ServerQueryHandler {
     public record ProgressEstimatesResponse(@WireName("outlook") ProgressEstimates estimates)
             implements Response {}
 
-    public record ListTransfers(ActorRef<TransfersListed> replyTo) implements ServerNode.Query {
+    public record ListTransfers(
+            ActorRef<TransfersListed> replyTo, @Since(5) boolean includesThrottle)
+            implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
-            replyTo.tell(new TransfersListed(Map.copyOf(context.inspector().transfers())));
+            replyTo.tell(answer(context.inspector().transfers()));
+        }
+
+        /** Until an update is final, a reply that mentions a throttle cannot be sent at all. */
+        public TransfersListed answer(Map<VmName, TransferProgress> transfers) {
+            var reported = new HashMap<>(transfers);
+            if (!includesThrottle) {
+                reported.replaceAll((_, transfer) -> transfer.withoutThrottle());
+            }
+            return new TransfersListed(Map.copyOf(reported));
         }
     }
 

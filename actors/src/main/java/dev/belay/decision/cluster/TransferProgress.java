@@ -23,6 +23,11 @@ public record TransferProgress(
         return new TransferProgress(bytes, totalBytes, Optional.empty(), 0, false);
     }
 
+    /** Returns only what release 0.4.0 knows. */
+    public TransferProgress withoutThrottle() {
+        return new TransferProgress(bytes, totalBytes, waitingFor, 0, false);
+    }
+
     public static TransferProgress queued(String waitingFor) {
         return new TransferProgress(0, 0, Optional.of(waitingFor), 0, false);
     }

@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -176,9 +177,12 @@ public record VmQueries(ClusterReader reader, ServerQueries serverQueries) {
     Map<VmName, TransferProgress> transfers(Collection<Present> vms) {
         var replies =
                 HandlerGroup.await(
-                        serverQueries.askEach(
+                        serverQueries.<ServerQueryHandler.TransfersListed>askEach(
                                 serversStartingOrSyncing(vms),
-                                ServerQueryHandler.ListTransfers::new,
+                                replyTo ->
+                                        new ServerQueryHandler.ListTransfers(
+                                                replyTo,
+                                                reader.supports(ClusterFeature.DECLINED_COPIES)),
                                 STATISTICS_TIMEOUT));
         var transfers = new HashMap<VmName, TransferProgress>();
         replies.values().forEach(reply -> transfers.putAll(reply.transfers()));
