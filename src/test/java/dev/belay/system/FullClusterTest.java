@@ -96,4 +96,26 @@ class FullClusterTest {
                 .anyMatch(line -> line.contains("shop") && line.contains("MiB of recent changes"));
         List.of("web", "shop").forEach(cluster::deleteVm);
     }
+
+    @Test
+    void restoreReplacesVmThatHasGainedLocalDisk(@TempDir Path backups) throws IOException {
+        create("files", 32);
+        cluster.belay("vm backup files --to " + backups);
+        var backup = BackupDirectory.listIn(backups).getFirst().path();
+        var local = Files.write(backups.resolve("local.raw"), new byte[1 << 20]);
+        cluster.belay("vm stop files --kill --wait");
+        var spec = lab.get("/api/v1/vms/files/specification").orElseThrow();
+        spec.withArrayProperty("disks")
+                .addObject()
+                .put("name", "l")
+                .put("kind", "local")
+                .put("path", local.toString());
+        assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/files", spec.toString()).status())
+                .isEqualTo(202);
+
+        cluster.belay("vm restore --replace --wait " + backup);
+        awaitMirrored("files");
+        assertThat(local).exists();
+        cluster.deleteVm("files");
+    }
 }

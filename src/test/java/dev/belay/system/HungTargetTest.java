@@ -32,6 +32,7 @@ class HungTargetTest {
         try (var lab =
                 Lab.up(
                         LabOptions.of("hungtarget", 2, 1)
+                                .withSettings("belay.storage.backup-target-timeout = 15s")
                                 .withStartupTimeout(ClusterDriver.TIMEOUT)
                                 .boundToThisProcess())) {
             var cluster = new ClusterDriver(lab);

@@ -200,6 +200,14 @@ public final class BackupHistory {
                                 previousBackups));
     }
 
+    /** Returns the mount point of a target's last backup, or the target itself if it has none. */
+    public synchronized String mountPointOf(String target) {
+        return Optional.ofNullable(
+                        latestBackupsByTarget.get(Path.of(target).normalize().toString()))
+                .map(backups -> backups.lastEntry().getValue().mountPoint())
+                .orElse(target);
+    }
+
     synchronized List<Object> save() {
         var records = new ArrayList<Object>(List.of(new SavedModel.SavedClusterId(clusterId)));
         new TreeMap<>(latestBackupsByTarget)

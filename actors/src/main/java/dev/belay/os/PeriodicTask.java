@@ -22,6 +22,7 @@ public final class PeriodicTask implements AutoCloseable {
     private final Supplier<Duration> interval;
     private final Thread thread;
     private BooleanSupplier isPaused = () -> false;
+    private Runnable onClose = () -> {};
     private boolean lastRunFailed; // Accessed only by the task's thread.
 
     /**
@@ -58,6 +59,14 @@ public final class PeriodicTask implements AutoCloseable {
         return this;
     }
 
+    /**
+     * Ends threads that the work has started along with the task. Call this before {@link #start}.
+     */
+    public PeriodicTask onClose(Runnable action) {
+        onClose = action;
+        return this;
+    }
+
     public void start() {
         thread.start();
     }
@@ -65,6 +74,7 @@ public final class PeriodicTask implements AutoCloseable {
     @Override
     public void close() {
         thread.interrupt();
+        onClose.run();
     }
 
     private void run() {

@@ -86,6 +86,7 @@ final class KnownKeys {
         register(SettingType.cephUser(), "storage.ceph.user");
         register(SettingType.subnets(), "storage.ceph.networks");
         register(DurationSetting.typicallyMinutesOrHours(), "calm.cool-down");
+        register(DurationSetting.withMinUnitlessMillis(1000), "storage.backup-target-timeout");
         register(
                 DurationSetting.typicallySeconds(),
                 "calm.freeze-window",

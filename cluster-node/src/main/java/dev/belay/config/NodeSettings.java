@@ -301,7 +301,8 @@ public final class NodeSettings {
                         ? config.resolveSibling("ceph.client.%s.keyring".formatted(user))
                         : Path.of(keyring).toAbsolutePath(),
                 List.of(stringValue("storage.ceph.networks").strip().split("[,\\s]+", -1)),
-                StorageSettings.DEFAULT.cephPackage());
+                StorageSettings.DEFAULT.cephPackage(),
+                duration("storage.backup-target-timeout"));
     }
 
     private List<Path> pathsHiddenFromQemu() {

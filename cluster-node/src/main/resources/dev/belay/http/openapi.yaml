@@ -270,7 +270,7 @@ paths:
       x-role: operator
       summary: Judge several creations, changes and deletions together
       description: >-
-        Changes and reserves nothing. Checks memory, shared disks, MAC addresses, the start order and the VM limit after each step, and finds an order in which all steps pass. It asks no server, so also send a dry run of each VM with alone=true. The body may have 2 MiB.
+        Changes and reserves nothing. Checks memory, shared disks, MAC addresses, the start order and the VM limit after each step, and finds an order in which all steps pass, in up to ten passes over the list. It asks no server, so also send a dry run of each VM with alone=true. The body may have 2 MiB.
       parameters:
         - {name: start, in: query, description: Whether new VMs will be started, schema: {type: boolean, default: true}}
         - {name: overrideCapacity, in: query, description: Ignore the failover capacity policy. Admins only, schema: {type: boolean, default: false}}

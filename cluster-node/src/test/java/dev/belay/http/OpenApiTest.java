@@ -24,6 +24,7 @@ import dev.belay.feature.backup.BackupCatalog;
 import dev.belay.feature.backup.BackupInventoryResource;
 import dev.belay.feature.backup.BackupJobResource;
 import dev.belay.feature.backup.BackupPlanResource;
+import dev.belay.feature.backup.BackupTargetResource;
 import dev.belay.feature.drill.DrillPlanResource;
 import dev.belay.feature.drill.DrillView;
 import dev.belay.feature.image.ImageResource;
@@ -157,7 +158,7 @@ class OpenApiTest {
                 Arguments.of("DiskPlace", DiskCopiesView.Place.class),
                 Arguments.of("DiskCopyIncident", DiskCopiesView.Incident.class),
                 Arguments.of("BackupPlan", BackupPlanResource.BackupPlanView.class),
-                Arguments.of("BackupTarget", BackupJobResource.TargetView.class),
+                Arguments.of("BackupTarget", BackupTargetResource.TargetView.class),
                 Arguments.of("BackupJob", BackupJobResource.JobView.class),
                 Arguments.of("BackupJobResult", BackupJobResource.VmResultView.class),
                 Arguments.of("CatalogEntry", BackupInventoryResource.CatalogEntry.class),

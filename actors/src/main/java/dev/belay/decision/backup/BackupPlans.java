@@ -29,11 +29,11 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
     /**
      * Returns the most overdue plan, or empty if no backup can run now.
      *
-     * @param canBackUp tests whether a VM has a complete copy of its disks
+     * @param canBackUp tests whether the VM and its target are ready
      */
-    public Optional<BackupPlan> nextDue(Instant now, Predicate<VmName> canBackUp) {
+    public Optional<BackupPlan> nextDue(Instant now, Predicate<BackupPlan> canBackUp) {
         return plans.stream()
-                .filter(plan -> !plan.nextAttemptAt(now).isAfter(now) && canBackUp.test(plan.vm()))
+                .filter(plan -> !plan.nextAttemptAt(now).isAfter(now) && canBackUp.test(plan))
                 .min(Comparator.comparing(plan -> plan.nextAttemptAt(now)));
     }
 

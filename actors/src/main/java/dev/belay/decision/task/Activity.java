@@ -35,4 +35,8 @@ public record Activity(
     public Activity withText(String newText) {
         return new Activity(id, at, user, subject, name, newText, result, detail);
     }
+
+    public Activity withName(String newName) {
+        return new Activity(id, at, user, subject, newName, text, result, detail);
+    }
 }

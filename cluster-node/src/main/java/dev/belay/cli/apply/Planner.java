@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
+import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.VmOrder;
 import dev.belay.model.FieldError;
@@ -46,17 +47,21 @@ final class Planner {
         this.client = client;
         this.definitions = definitions;
         for (var kind : Definition.Kind.values()) {
-            var response = client.get(kind.listPath());
-            if (!response.isUpToDate()) {
-                throw new CliException(
-                        "This node may be out of date. Nothing was changed.",
-                        "Try again, or select another node with --api.");
-            }
+            var response = requireUpToDate(client.get(kind.listPath()));
             var byName = new TreeMap<String, JsonNode>();
             response.body().forEach(item -> byName.put(item.path("name").asText(), item));
             existing.put(kind, byName);
         }
         canPlan = canPlan();
+    }
+
+    private static Response requireUpToDate(Response response) {
+        if (!response.isUpToDate()) {
+            throw new CliException(
+                    "This node may be out of date. Nothing was changed.",
+                    "Try again, or select another node with --api.");
+        }
+        return response;
     }
 
     private boolean canPlan() throws InterruptedException {
@@ -101,7 +106,7 @@ final class Planner {
         if (!canPlan || request.isEmpty() || !errors.isEmpty()) {
             return steps;
         }
-        var plan = client.post(options.planPath(), request).body();
+        var plan = requireUpToDate(client.post(options.planPath(), request)).body();
         plan.path("warnings").forEach(warning -> warnings.add(warning.asText()));
         for (var refusal : plan.path("refusals")) {
             var name = refusal.path("vm").asText();

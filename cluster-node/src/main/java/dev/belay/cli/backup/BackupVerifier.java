@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /** Verifies VM backups by reading them on this machine, and reports progress on stderr. */
 public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> resultCache) {
@@ -119,10 +120,10 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
      */
     public String lastGoodBackupHint(BackupDirectory damaged) {
         var clusterId = damaged.origin().map(BackupManifest.Origin::clusterId);
-        var vm = damaged.vmName();
+
         var backupsBySeries =
                 listBackups(damaged.path().resolveSibling("")).stream()
-                        .filter(other -> !other.equals(damaged) && other.vmName().equals(vm))
+                        .filter(other -> !other.equals(damaged) && isOfSameVm(other, damaged))
                         .filter(other -> other.sourceDoubt().isEmpty())
                         .filter(other ->
                                 clusterId.isEmpty()
@@ -161,6 +162,21 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                                 : "The newest other backup has no checksums: " + backup.path())
                 .orElse(
                         "No other backup of this VM in that directory is intact and trusted. To salvage data, copy the .qcow2 files to another directory and create a VM from them.");
+    }
+
+    /**
+     * A name decides only for a backup without a manifest, because VMs are renamed and recreated.
+     */
+    private static boolean isOfSameVm(BackupDirectory first, BackupDirectory second) {
+        return first.origin()
+                .flatMap(one ->
+                        second.origin()
+                                .map(other -> !Collections.disjoint(vmIds(one), vmIds(other))))
+                .orElseGet(() -> first.vmName().equals(second.vmName()));
+    }
+
+    private static List<String> vmIds(BackupManifest.Origin origin) {
+        return Stream.concat(Stream.of(origin.vmId()), origin.predecessors().stream()).toList();
     }
 
     private static String describe(BackupManifest.Origin origin) {

@@ -6,10 +6,13 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The newest entries of the activity log. */
 final class ActivityEntries {
+    private static final Pattern CREATION = Pattern.compile("Create \\S+");
+
     private final ActivityDepth depth;
     private final NavigableMap<Long, Activity> byId = new TreeMap<>();
     private final NavigableSet<Long> routineIds = new TreeSet<>();
@@ -51,5 +54,18 @@ final class ActivityEntries {
 
     Stream<Activity> newestFirst(long beforeId) {
         return byId.headMap(beforeId, false).descendingMap().values().stream();
+    }
+
+    /** Lists a VM's entries under its new name, but not those of earlier VMs with the old one. */
+    void followRename(String oldName, String newName) {
+        for (var entry : byId.descendingMap().entrySet()) {
+            var activity = entry.getValue();
+            if (activity.subject() == Activity.Subject.VM && activity.name().equals(oldName)) {
+                entry.setValue(activity.withName(newName));
+                if (CREATION.matcher(activity.text()).matches()) {
+                    return;
+                }
+            }
+        }
     }
 }

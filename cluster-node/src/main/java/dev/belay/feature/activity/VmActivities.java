@@ -129,6 +129,7 @@ final class VmActivities {
             case "UndoRevert" -> entries.put(activity(commit, "Undo the last revert of " + name));
             case "Rename" -> {
                 var spec = commit.find(VmEvent.VmRenamed.class).orElseThrow().spec();
+                entries.followRename(name, spec.name().value());
                 renamedSpecs.add(spec);
                 entries.put(
                         commit.toActivity(

@@ -46,6 +46,7 @@ public final class BackupFeature {
                         trackedStarter,
                         backups,
                         node.journal()::isLeader,
+                        node.model().backupHistory()::mountPointOf,
                         node.system(),
                         Clock.systemUTC());
         var history = node.model().backupHistory();
@@ -81,11 +82,13 @@ public final class BackupFeature {
         node.statusSources().addConcernSource(() -> jobConcerns(node));
         return new Feature(
                 api -> resources(api, backupStarter, history, snapshotRecorder),
-                new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll),
+                new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll)
+                        .onClose(scheduler::close),
                 new PeriodicTask(
-                        "backup-jobs",
-                        "run backup jobs",
-                        () -> jobRunners.forEach(TargetRunners::poll)),
+                                "backup-jobs",
+                                "run backup jobs",
+                                () -> jobRunners.forEach(TargetRunners::poll))
+                        .onClose(() -> jobRunners.forEach(TargetRunners::close)),
                 damageScanner.task(),
                 new BackupReconciler(node, snapshotRecorder).task());
     }
@@ -167,6 +170,7 @@ public final class BackupFeature {
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),
+                new BackupTargetResource(api),
                 new BackupJobResource(api, history, catalog),
                 new BackupInventoryResource(api, catalog, history.owners()),
                 new BackupPinResource(new BackupPins(api)),

@@ -1,11 +1,9 @@
 package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.Singletons;
-import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.backup.Attempts;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
@@ -18,19 +16,14 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.EntityTag;
-import dev.belay.http.HandlerGroup;
 import dev.belay.http.Json;
 import dev.belay.http.QueryParameters;
-import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
-import dev.belay.model.OffsiteRepository;
-import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.ServerQueryHandler;
 import dev.belay.spec.BackupSettings;
 import dev.belay.spec.ChangePreview;
 import dev.belay.spec.FieldChange;
@@ -38,7 +31,6 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -46,16 +38,9 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** Serves {@code /backup-targets} and {@code /backup-jobs}. */
+/** Serves {@code /backup-jobs}. */
 public record BackupJobResource(ApiContext api, BackupHistory history, BackupCatalog catalog)
         implements Resource {
-    public record TargetView(
-            String name,
-            String directory,
-            Optional<String> repository,
-            Optional<String> credentials,
-            List<String> warnings) {}
-
     public record JobView(
             String name,
             String target,
@@ -94,17 +79,6 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
 
     @Override
     public void register(RouteTable routes) {
-        routes.on(
-                "listBackupTargets",
-                request -> api.respondWith(targetViews(read(request), _ -> List.of())));
-        routes.onWithPathParameter("setBackupTarget", this::setTarget);
-        routes.onWithPathParameter(
-                "removeBackupTarget",
-                (name, request) ->
-                        changeTargets(
-                                request,
-                                new BackupJobs.RemoveBackupTarget(BackupJobParser.name(name)),
-                                _ -> List.of()));
         routes.onWithPathParameter("acknowledgeBackupGaps", this::acknowledge);
         routes.on("resumeBackups", this::resume);
         routes.on(
@@ -127,68 +101,6 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
     private BackupJobs read(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         return api.state(Singletons.BACKUP_JOBS);
-    }
-
-    private HttpResponse setTarget(String name, HttpRequest request) {
-        var target =
-                parse(
-                        request,
-                        "directory, repository and credentials",
-                        fields -> BackupJobParser.target(BackupJobParser.name(name), fields));
-        var existing = api.state(Singletons.BACKUP_JOBS).findTarget(name);
-        var input =
-                EntityTag.isRequired(request)
-                        ? new BackupJobs.ReplaceBackupTarget(existing, target)
-                        : new BackupJobs.SetBackupTarget(target);
-        var warnings =
-                existing.equals(Optional.of(target))
-                        ? List.<String>of()
-                        : checkOnServers(target.directory());
-        return preview(
-                        request,
-                        "Backup target '%s'".formatted(name),
-                        existing.map(BackupSettings::of),
-                        BackupSettings.of(target),
-                        warnings)
-                .orElseGet(() ->
-                        changeTargets(
-                                request,
-                                input,
-                                each -> each.equals(target) ? warnings : List.of()));
-    }
-
-    /** These are only warnings, because the storage may be mounted later. */
-    private List<String> checkOnServers(String directory) {
-        var servers =
-                api.reader().supports(ClusterFeature.TARGET_CHECKS)
-                        ? api.servers().reachableServers()
-                        : List.<ServerName>of();
-        var replies =
-                HandlerGroup.await(
-                        api.servers()
-                                .<ServerQueryHandler.BackupTargetChecked>askEach(
-                                        servers,
-                                        replyTo ->
-                                                new ServerQueryHandler.CheckBackupTarget(
-                                                        directory, replyTo),
-                                        ServerQueries.DEFAULT_TIMEOUT));
-        var serversByProblem = new TreeMap<String, String>();
-        for (var server : servers) {
-            var problem =
-                    replies.containsKey(server)
-                            ? replies.get(server).problem()
-                            : Optional.of(directory + " is not responding");
-            problem.ifPresent(text ->
-                    serversByProblem.merge(
-                            text, server.value(), (first, next) -> first + ", " + next));
-        }
-        return serversByProblem.entrySet().stream()
-                .map(problem ->
-                        "Backups will fail on %s: %s"
-                                .formatted(
-                                        problem.getValue(),
-                                        ReplyAwaiter.asSentence(problem.getKey())))
-                .toList();
     }
 
     private HttpResponse acknowledge(String name, HttpRequest request) {
@@ -290,7 +202,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
     }
 
     /** Checks If-Match, and returns the response to a dry run. */
-    private static Optional<HttpResponse> preview(
+    static Optional<HttpResponse> preview(
             HttpRequest request,
             String subject,
             Optional<JsonNode> existing,
@@ -312,44 +224,25 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                 .map(preview -> Responses.json(200, preview));
     }
 
-    private static <T> T parse(
+    static <T> T parse(
             HttpRequest request, String expectedFields, Function<FieldReader, T> parser) {
         QueryParameters.parseAndValidate(request, ChangePreview.PARAMETER);
         return RequestBody.read((HttpEntity.Strict) request.entity(), expectedFields, parser);
     }
 
-    private HttpResponse changeTargets(
-            HttpRequest request,
-            BackupJobs.Input input,
-            Function<NamedTarget, List<String>> warnings) {
-        return Responses.json(
-                200, targetViews(submit(request, "change a backup target", input), warnings));
-    }
-
     private HttpResponse changeJobs(HttpRequest request, BackupJobs.Input input) {
         return Responses.json(
-                200, jobViews(submit(request, "change a backup job", input), Caller.of(request)));
+                200,
+                jobViews(submit(api, request, "change a backup job", input), Caller.of(request)));
     }
 
-    private BackupJobs submit(HttpRequest request, String description, BackupJobs.Input input) {
+    static BackupJobs submit(
+            ApiContext api, HttpRequest request, String description, BackupJobs.Input input) {
         if (!request.method().equals(HttpMethods.PUT)) {
             QueryParameters.parseAndValidate(request);
         }
         BackupResource.requireAccessToAllVms(Caller.of(request));
         return api.submit(request, description, Singletons.BACKUP_JOBS, input);
-    }
-
-    private static List<TargetView> targetViews(
-            BackupJobs state, Function<NamedTarget, List<String>> warnings) {
-        return state.targets().stream()
-                .map(target ->
-                        new TargetView(
-                                target.name(),
-                                target.directory(),
-                                target.offsite().map(OffsiteRepository::location),
-                                target.offsite().map(OffsiteRepository::credentialsFile),
-                                warnings.apply(target)))
-                .toList();
     }
 
     private List<JobView> jobViews(BackupJobs state, Caller caller) {

@@ -10,16 +10,23 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
 import java.time.Clock;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
+import java.util.function.UnaryOperator;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs daily backups when they are due, one at a time, while this node is the Raft leader. A node
- * that loses leadership aborts its backup, because the next leader starts that backup again.
+ * Runs daily backups when they are due, one at a time for each mount, while this node is the Raft
+ * leader. A node that loses leadership aborts its backup, because the next leader starts that
+ * backup again.
  */
 final class BackupScheduler {
     private static final Logger LOG = LoggerFactory.getLogger(BackupScheduler.class);
@@ -31,13 +38,16 @@ final class BackupScheduler {
     private final BooleanSupplier isLeader;
     private final ActorSystem<?> system;
     private final Clock clock;
+    private final UnaryOperator<String> mountPointOf;
+    private final Lanes lanes = new Lanes();
+    private final Set<VmName> runningVms = ConcurrentHashMap.newKeySet();
 
     /**
-     * The last backup's result, kept until this node has read it back from the cluster log.
-     * Otherwise the backup would appear due and run again, and the duplicate would cause an earlier
-     * backup to be pruned too soon. Only the polling thread accesses this field.
+     * Results are kept until this node has read them back from the cluster log. Otherwise the
+     * backup would appear due and run again, and the duplicate would cause an earlier backup to be
+     * pruned too soon.
      */
-    private Optional<RecordAttempt> unconfirmedResult = Optional.empty();
+    private final Map<VmName, RecordAttempt> unconfirmedResults = new ConcurrentHashMap<>();
 
     BackupScheduler(
             ClusterReader reader,
@@ -45,6 +55,7 @@ final class BackupScheduler {
             BackupService backupService,
             RunningBackups backups,
             BooleanSupplier isLeader,
+            UnaryOperator<String> mountPointOf,
             ActorSystem<?> system,
             Clock clock) {
         this.reader = reader;
@@ -54,25 +65,64 @@ final class BackupScheduler {
         this.isLeader = isLeader;
         this.system = system;
         this.clock = clock;
+        this.mountPointOf = mountPointOf;
     }
 
     void poll() throws InterruptedException {
+        var busyVms = new HashSet<>(runningVms);
+        var results = List.copyOf(unconfirmedResults.values());
         var plans = reader.state(Singletons.BACKUP_PLANS);
-        unconfirmedResult = unconfirmedResult.filter(result -> result.isNotYetRecordedIn(plans));
-        if (unconfirmedResult.isEmpty()
-                && !plans.plans().isEmpty()
-                && !reader.state(Singletons.BACKUP_JOBS).isPaused()
-                && isLeader.getAsBoolean()
-                && reader.isCaughtUp()) {
-            var duePlan =
-                    plans.nextDue(clock.instant(), vm -> findVmReadyForBackup(vm).isPresent());
-            if (duePlan.isPresent()) {
-                unconfirmedResult = runBackup(duePlan.get());
+        for (var result : results) {
+            if (!result.isNotYetRecordedIn(plans)) {
+                unconfirmedResults.remove(result.vm());
+            } else if (busyVms.add(result.vm())) {
+                recordResult(result);
             }
         }
-        if (unconfirmedResult.isPresent()) {
-            recordResult(unconfirmedResult.get());
+        if (!reader.state(Singletons.BACKUP_JOBS).isPaused()
+                && isLeader.getAsBoolean()
+                && reader.isCaughtUp()) {
+            plans.nextDue(
+                            clock.instant(),
+                            plan ->
+                                    !busyVms.contains(plan.vm())
+                                            && lanes.isFree(laneOf(plan))
+                                            && findVmReadyForBackup(plan.vm()).isPresent())
+                    .ifPresent(this::start);
         }
+    }
+
+    private String laneOf(BackupPlan plan) {
+        return mountPointOf.apply(plan.schedule().directory());
+    }
+
+    private void start(BackupPlan plan) {
+        runningVms.add(plan.vm());
+        boolean hasStarted =
+                lanes.startIfFree(
+                        laneOf(plan),
+                        () -> {
+                            try {
+                                var result = runBackup(plan);
+                                if (result.isPresent()) {
+                                    unconfirmedResults.put(plan.vm(), result.get());
+                                    recordResult(result.get());
+                                }
+                            } finally {
+                                runningVms.remove(plan.vm());
+                            }
+                        });
+        if (!hasStarted) {
+            runningVms.remove(plan.vm());
+        }
+    }
+
+    boolean isIdle() {
+        return lanes.isIdle();
+    }
+
+    void close() {
+        lanes.close();
     }
 
     private Optional<Present> findVmReadyForBackup(VmName name) {

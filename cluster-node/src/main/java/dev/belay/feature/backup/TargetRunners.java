@@ -6,22 +6,18 @@ import dev.belay.feature.NodeContext;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Gives each backup target a runner of its own, so that one that hangs delays only its own jobs.
  */
 final class TargetRunners {
-    private static final Logger LOG = LoggerFactory.getLogger(TargetRunners.class);
 
     private final NodeContext node;
     private final Function<String, JobRunner> runnerFactory;
     private final Map<String, JobRunner> runners = new HashMap<>();
-    private final Set<String> busyTargets = ConcurrentHashMap.newKeySet();
+    private final Lanes lanes = new Lanes();
 
     TargetRunners(NodeContext node, Function<String, JobRunner> runnerFactory) {
         this.node = node;
@@ -35,25 +31,11 @@ final class TargetRunners {
                         .collect(Collectors.toSet());
         runners.keySet().retainAll(targets);
         for (var target : node.journal().isLeader() ? targets : Set.<String>of()) {
-            var runner = runners.computeIfAbsent(target, runnerFactory);
-            if (busyTargets.add(target)) {
-                Thread.ofVirtual().name("backup-target-" + target).start(() -> run(runner, target));
-            }
+            lanes.startIfFree(target, runners.computeIfAbsent(target, runnerFactory)::poll);
         }
     }
 
-    private void run(JobRunner runner, String target) {
-        try {
-            runner.poll();
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        } catch (RuntimeException e) {
-            LOG.info(
-                    "cannot run the jobs of the backup target {}; will retry: {}",
-                    target,
-                    e.toString());
-        } finally {
-            busyTargets.remove(target);
-        }
+    void close() {
+        lanes.close();
     }
 }

@@ -71,7 +71,7 @@ public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
             pin(pinId, directory);
             return storeVms.get();
         } catch (RuntimeException | Error e) {
-            isOutcomeUnknown = VmCreationHandler.isOutcomeUnknown(e);
+            isOutcomeUnknown = VmBatchCreator.isOutcomeUnknown(e);
             throw e;
         } finally {
             // The VM may yet be stored if the outcome is unknown, so leave the pin to expire.

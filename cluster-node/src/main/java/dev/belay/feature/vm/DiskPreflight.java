@@ -82,6 +82,11 @@ record DiskPreflight(VmCreationHandler creationHandler) {
      * the reverted VM.
      */
     void checkRevert(VmState.Present state, VmSpec revertedSpec, long restoredBytes) {
+        if (state.spec().isPinnedByLocalDisk()) {
+            throw conflict(
+                    "VM '%s' has a local disk, which cannot be reverted".formatted(state.name()),
+                    "Detach it first.");
+        }
         var pendingReports =
                 HandlerGroup.supplyAsync(
                         () -> creationHandler.queries().checkEligibility(revertedSpec));
@@ -98,6 +103,11 @@ record DiskPreflight(VmCreationHandler creationHandler) {
                         "Free up space; belay vm disks lists orphaned disks.");
             }
         });
+        requireServerForRestart(state, reports);
+    }
+
+    void requireServerForRestart(
+            VmState.Present state, Map<ServerName, EligibilityReport> reports) {
         var obstacles = new TreeSet<String>();
         for (var server : creationHandler.reader().view().servers()) {
             var obstacle =

@@ -14,7 +14,9 @@ import dev.belay.input.DocumentParser;
 import dev.belay.input.FieldReader;
 import dev.belay.input.TextDecoder;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.ChangePreview;
+import dev.belay.spec.VmMetadataReader;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -40,6 +42,9 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
 
     private static final int MAX_STEPS = 5000;
 
+    /** Limits how long a chain of steps can be in which each waits for one that is listed later. */
+    private static final int MAX_ROUNDS = 10;
+
     /**
      * The response.
      *
@@ -64,18 +69,18 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
         var remaining = stepsOf(plan);
         var rehearsal = admission.rehearsal();
         var order = new ArrayList<VmName>();
-        var refusals = new LinkedHashMap<Step, Refusal>();
+        var refusals = new LinkedHashMap<VmName, Refusal>();
         // A step may need the memory or the MAC address that a later one frees.
-        while (true) {
+        for (int round = 1; ; round++) {
             refusals.clear();
             for (var step : remaining) {
                 try {
-                    rehearse(rehearsal, step, start);
+                    rehearse(rehearsal, step, start, refusals.keySet());
                     order.add(step.vm);
                 } catch (ProblemException e) {
                     var problem = e.problem();
                     refusals.put(
-                            step,
+                            step.vm,
                             new Refusal(
                                     step.vm,
                                     problem.code().id(),
@@ -83,7 +88,7 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                                     problem.hint()));
                 }
             }
-            if (refusals.isEmpty() || refusals.size() == remaining.size()) {
+            if (refusals.isEmpty() || refusals.size() == remaining.size() || round == MAX_ROUNDS) {
                 return Responses.json(
                         200,
                         new PlanView(
@@ -92,11 +97,11 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                                 backupWarnings(plan, rehearsal.vms())),
                         Responses.freshnessHeader(handler.reader().isCaughtUp()));
             }
-            remaining = List.copyOf(refusals.keySet());
+            remaining = remaining.stream().filter(step -> refusals.containsKey(step.vm)).toList();
         }
     }
 
-    private void rehearse(Rehearsal rehearsal, Step step, boolean start) {
+    private void rehearse(Rehearsal rehearsal, Step step, boolean start, Set<VmName> refused) {
         var planned = handler.among(rehearsal::vms);
         var state = rehearsal.stateOf(step.vm);
         VmInput.Request request = new VmInput.Delete(false);
@@ -114,6 +119,7 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
             if (!VmChangeHandler.hasSameRequirements(current, spec)) {
                 planned.requireNoConflicts(spec, List.of());
             }
+            requirePermitted(spec, Optional.of(current));
             request = VmChangeHandler.toRequest(existing, spec);
         } else if (step.spec.isPresent()) {
             var spec =
@@ -121,9 +127,29 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                             planned.parse(step.spec.get(), DiskReuse.NONE).specs().getFirst());
             planned.enforceVmLimit(List.of(spec));
             planned.requireNoConflicts(spec, List.of());
+            requirePermitted(spec, Optional.empty());
+            if (start) {
+                requireEarlierVmsAccepted(spec, refused);
+            }
             request = new VmInput.Create(spec, start);
         }
         admission.rehearse(rehearsal, step.vm, state, List.of(request));
+    }
+
+    private void requirePermitted(VmSpec spec, Optional<VmSpec> current) {
+        var caller = handler.caller();
+        caller.requirePermitted(spec, current, caller.accessibleVms(handler.reader()));
+    }
+
+    /** Keeps a new VM from starting before one that comes first in its start order. */
+    private static void requireEarlierVmsAccepted(VmSpec spec, Set<VmName> refused) {
+        for (var earlier : spec.startAfter()) {
+            if (refused.contains(earlier)) {
+                throw ProblemException.conflict(
+                        "It starts after '%s', which is refused.".formatted(earlier),
+                        "Fix that VM first.");
+            }
+        }
     }
 
     private static JsonNode read(HttpEntity.Strict body) {
@@ -175,16 +201,17 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                 .valueStream()
                 .limit(BackupJobs.MAX_ENTRIES)
                 .forEach(job ->
-                        tags.put(
-                                FieldReader.toDisplayText(job.path("name").asText()),
-                                Optional.ofNullable(job.path("tag").textValue())
-                                        .map(FieldReader::toDisplayText)));
+                        tags.put(FieldReader.toDisplayText(job.path("name").asText()), tagOf(job)));
         var before =
                 handler.reader().vms().stream()
                         .collect(
                                 Collectors.toMap(
                                         VmState.Present::name, vm -> vm.vm().requestedSpec()));
-        var specs = vms.stream().map(vm -> vm.vm().requestedSpec()).toList();
+        var specs =
+                vms.stream()
+                        .map(vm -> vm.vm().requestedSpec())
+                        .filter(spec -> handler.caller().canAccess(spec.name()))
+                        .toList();
         var warnings = new ArrayList<String>();
         tags.forEach((name, tag) -> {
             var oldJob = existing.findJob(name);
@@ -192,19 +219,28 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                 var oldSpec = Optional.ofNullable(before.get(spec.name()));
                 boolean wasSelected =
                         oldJob.flatMap(job -> oldSpec.filter(job::selects)).isPresent();
-                if (handler.caller().canAccess(spec.name())
-                        && (wasSelected || oldJob.isEmpty() || oldSpec.isEmpty())) {
+                if (wasSelected || oldJob.isEmpty() || oldSpec.isEmpty()) {
                     JobGap.of(name, tag, spec, wasSelected)
                             .map(JobGap::warning)
                             .ifPresent(warnings::add);
                 }
             }
-            tag.filter(text -> specs.stream().noneMatch(spec -> spec.tags().contains(text)))
+            tag.filter(_ -> handler.caller().permissions().isForAllVms())
+                    .filter(text -> specs.stream().noneMatch(spec -> spec.tags().contains(text)))
                     .ifPresent(text ->
                             warnings.add(
                                     "The backup job %s selects no VM, because none has the tag '%s'."
                                             .formatted(name, text)));
         });
         return warnings;
+    }
+
+    /** Only a valid tag can match a VM's, and it needs no cleaning for display. */
+    private static Optional<String> tagOf(JsonNode job) {
+        return Optional.ofNullable(job.path("tag").textValue())
+                .map(tag ->
+                        VmMetadataReader.LABEL_PATTERN.matcher(tag).matches()
+                                ? tag
+                                : FieldReader.toDisplayText(tag));
     }
 }

@@ -109,6 +109,7 @@ final class Rehearsal {
                                         || request instanceof VmInput.Revert)
                 && after.spec().memoryMiB() <= withLargestMemory(old).spec().memoryMiB()
                 && after.spec().level() == old.spec().level()
+                && after.spec().priority() == old.spec().priority()
                 && after.spec().placement().equals(old.spec().placement());
     }
 

@@ -45,7 +45,7 @@ final class RestoredDisks {
      * the revert asks for that, and the VM would silently get other data.
      */
     static void rejectReturnToReplacedDisks(
-            VmSpec requested, VmSpec current, List<DiskSpec> replaced) {
+            VmSpec requested, VmSpec current, List<DiskSpec> replaced, boolean canUndo) {
         for (var disk : requested.disks()) {
             Predicate<DiskSpec> hasName = other -> other.name().equals(disk.name());
             if (replaced.stream().filter(hasName).anyMatch(disk::isInSamePlaceAs)
@@ -55,8 +55,12 @@ final class RestoredDisks {
                 throw ProblemException.conflict(
                         "A revert or restore has put the disk '%s' in another place, so this change would discard its data.%s"
                                 .formatted(disk.name(), VmResource.NOTHING_CHANGED),
-                        "Copy the disk's new settings from belay vm show %1$s -o yaml. To undo the revert: belay vm revert %1$s --undo"
-                                .formatted(current.name()));
+                        "Copy the disk's new settings from belay vm show %s -o yaml."
+                                        .formatted(current.name())
+                                + (canUndo
+                                        ? " To undo the revert: belay vm revert %s --undo"
+                                                .formatted(current.name())
+                                        : ""));
             }
         }
     }

@@ -189,7 +189,10 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
                 });
         var current = state.vm().requestedSpec();
         RestoredDisks.rejectReturnToReplacedDisks(
-                requested, current, creationHandler.reader().replacedDisks(state.name()));
+                requested,
+                current,
+                creationHandler.reader().replacedDisks(state.name()),
+                creationHandler.reader().vmBeforeRevert(state.name()).isPresent());
         var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
         if (!newSpec.startAfter().equals(current.startAfter())) {
             creationHandler.rejectCircularStartOrder(newSpec, List.of());

@@ -21,7 +21,6 @@ import dev.belay.entity.Reply;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -32,21 +31,17 @@ import dev.belay.model.FieldError;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.FutureFailures;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.spec.CloudInitSection;
 import dev.belay.spec.HealthCheckSection;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -55,8 +50,7 @@ import org.apache.pekko.http.javadsl.model.Uri;
 import org.apache.pekko.http.javadsl.model.headers.Location;
 
 /**
- * Creates one VM or a batch of VMs. A batch is rolled back if any creation fails, and none of its
- * VMs starts until all of them exist.
+ * Validates and creates VMs.
  *
  * @param maxVms the cluster's VM limit; concurrent requests to different nodes may exceed it
  *     slightly
@@ -179,7 +173,7 @@ record VmCreationHandler(
                                 prefixErrorWithVmName(
                                         spec, body, () -> plan(spec, body.specs(), ifMissing)));
         return body.isBatch()
-                ? Responses.json(201, createBatch(plans, start, diskReuse))
+                ? Responses.json(201, new VmBatchCreator(this).create(plans, start, diskReuse))
                 : createSingle(
                         body.specs().getFirst(), plans.getFirst(), start, ifMissing, diskReuse);
     }
@@ -196,7 +190,7 @@ record VmCreationHandler(
     }
 
     List<VmView> createStopped(List<VmSpec> requestedSpecs) {
-        return createBatch(planAll(requestedSpecs), false, DiskReuse.NONE);
+        return new VmBatchCreator(this).create(planAll(requestedSpecs), false, DiskReuse.NONE);
     }
 
     private SpecBody.Specs resolveImages(SpecBody.Specs requestedSpecs) {
@@ -425,7 +419,7 @@ record VmCreationHandler(
         }
     }
 
-    private VmView execute(Plan plan, boolean start, DiskReuse diskReuse) {
+    VmView execute(Plan plan, boolean start, DiskReuse diskReuse) {
         return switch (plan) {
             case ValidatedSpec validated -> createVm(validated, start, diskReuse);
             case AlreadyExists(var vm) -> toVmView(vm);
@@ -501,7 +495,7 @@ record VmCreationHandler(
      * Returns the new VM's view. It includes a warning if an earlier VM of the same name left disks
      * that were not reused.
      */
-    private VmView toVmView(ValidatedSpec validated, VmState state) {
+    VmView toVmView(ValidatedSpec validated, VmState state) {
         var view = VmView.of(validated.spec().name(), state, reader.view());
         boolean hasOrphanedDisks =
                 state instanceof Present present
@@ -514,98 +508,7 @@ record VmCreationHandler(
                 Stream.concat(diskWarnings, validated.warnings().stream()).toList());
     }
 
-    private VmView toVmView(Present present) {
+    VmView toVmView(Present present) {
         return VmView.of(present, reader.view(), Optional.empty(), Optional.of(true));
-    }
-
-    private List<VmView> createBatch(List<Plan> plans, boolean start, DiskReuse diskReuse) {
-        var creations =
-                HandlerGroup.runAllToCompletion(plans, plan -> execute(plan, false, diskReuse));
-        try {
-            creations.forEach(HandlerGroup::await);
-        } catch (RuntimeException e) {
-            throw rollBack(plans, creations, e);
-        }
-        // The VMs start one at a time, so that each placement accounts for the previous VMs and the
-        // load is spread over the servers.
-        try {
-            return plans.stream().map(plan -> startIfRequested(plan, start)).toList();
-        } catch (ProblemException e) {
-            var problem = e.problem();
-            throw new ProblemException(
-                    new Problem(
-                            problem.code(),
-                            "All VMs were created, but not all were started. "
-                                    + problem.detail().replace(VmResource.NOTHING_CHANGED, ""),
-                            problem.hint(),
-                            problem.extensions()));
-        }
-    }
-
-    private VmView startIfRequested(Plan plan, boolean start) {
-        return switch (plan) {
-            case AlreadyExists(var vm) -> toVmView(vm);
-            case ValidatedSpec validated ->
-                    toVmView(
-                            validated,
-                            start
-                                    ? sender.send(validated.spec().name(), new VmInput.Start())
-                                    : HandlerGroup.await(entities.lookUp(validated.spec().name()))
-                                            .state());
-        };
-    }
-
-    /**
-     * Deletes the VMs that a failed batch has definitely created. If the outcome of a creation is
-     * unknown, that VM is only listed in the error. Deleting it would be unsafe, because another
-     * client may have created a VM with that name.
-     */
-    private RuntimeException rollBack(
-            List<Plan> plans, List<CompletableFuture<VmView>> creations, RuntimeException failure) {
-        var createdVms = new ArrayList<VmName>();
-        var uncertainVms = new ArrayList<String>();
-        for (int i = 0; i < plans.size(); i++) {
-            if (plans.get(i) instanceof ValidatedSpec(var spec, _)) {
-                if (!creations.get(i).isCompletedExceptionally()) {
-                    createdVms.add(spec.name());
-                } else if (isOutcomeUnknown(creations.get(i).exceptionNow())) {
-                    uncertainVms.add(spec.name().value());
-                }
-            }
-        }
-        var deletions =
-                HandlerGroup.runAllToCompletion(
-                        createdVms, name -> sender.send(name, new VmInput.Delete(true)));
-        var undeletedVms =
-                IntStream.range(0, createdVms.size())
-                        .filter(i -> deletions.get(i).isCompletedExceptionally())
-                        .mapToObj(i -> createdVms.get(i).value())
-                        .toList();
-        return failure instanceof ProblemException e
-                ? new ProblemException(
-                        e.problem().wrapDetail("", describeRollback(undeletedVms, uncertainVms)))
-                : failure;
-    }
-
-    private static String describeRollback(List<String> undeletedVms, List<String> uncertainVms) {
-        if (undeletedVms.isEmpty() && uncertainVms.isEmpty()) {
-            return " The rest of the request was rolled back.";
-        }
-        var message =
-                undeletedVms.isEmpty()
-                        ? ""
-                        : " These VMs from the request may still exist (stopped): %s."
-                                .formatted(String.join(", ", undeletedVms));
-        return uncertainVms.isEmpty()
-                ? message
-                : message
-                        + " This request may or may not have created %s; check before deleting."
-                                .formatted(String.join(", ", uncertainVms));
-    }
-
-    /** Returns whether a request may have taken effect despite this failure. */
-    static boolean isOutcomeUnknown(Throwable failure) {
-        return !(FutureFailures.unwrap(failure) instanceof ProblemException e)
-                || e.problem().code() == Code.OUTCOME_UNKNOWN;
     }
 }

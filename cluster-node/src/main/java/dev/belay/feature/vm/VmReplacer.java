@@ -20,7 +20,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
  * Restores a backup over an existing VM, with all its settings. That is a revert, so the VM stays
- * the same VM and can undo it.
+ * the same VM and can undo it. Unlike a revert, it aborts a running backup, which may take hours.
  *
  * @param sender does not ask the admission again, which would judge only one step
  */
@@ -33,14 +33,16 @@ record VmReplacer(
                         List.of(spec),
                         () -> {
                             var validated = handler.validate(spec, List.of());
-                            var preflight = new DiskPreflight(handler);
-                            // Its check of the restart goes by the current settings.
+
+                            // This check goes by the current settings.
                             if (state.vm().shouldRun()
                                     && spec.memoryMiB() == state.spec().memoryMiB()
                                     && spec.placement().equals(state.spec().placement())) {
-                                preflight.checkRevert(state, validated.spec(), 0);
-                            } else {
-                                preflight.requireNoDiskJob(state.name());
+                                new DiskPreflight(handler)
+                                        .requireServerForRestart(
+                                                state,
+                                                handler.queries()
+                                                        .checkEligibility(validated.spec()));
                             }
                             var requests =
                                     requests(state, validated.spec(), query.flag("start", true));

@@ -40,11 +40,6 @@ public final class Backup {
 
     private static final Duration DIRECTORY_TOUCH_INTERVAL = Duration.ofSeconds(10);
 
-    /**
-     * A backup keeps the VM's other backups and snapshots waiting, so it cannot wait long itself.
-     */
-    private static final Duration TARGET_TIMEOUT = Duration.ofMinutes(2);
-
     private static final int MAX_WARNINGS = 10;
 
     private final BackupJob job;
@@ -253,10 +248,11 @@ public final class Backup {
                 if (!abortReason.isEmpty() || isPruning) {
                     continue;
                 }
-                if (lastTouchedAt.isOlderThan(TARGET_TIMEOUT)) {
+                var timeout = settings.storage().backupTargetTimeout();
+                if (lastTouchedAt.isOlderThan(timeout.plus(DIRECTORY_TOUCH_INTERVAL))) {
                     giveUp(
-                            "No response from the target for %d minutes."
-                                    .formatted(TARGET_TIMEOUT.toMinutes()));
+                            "No response from the target for %d seconds."
+                                    .formatted(timeout.toSeconds()));
                 } else if (lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
                     giveUp("No progress for %d minutes.".formatted(Tool.STALL_TIMEOUT.toMinutes()));
                 }

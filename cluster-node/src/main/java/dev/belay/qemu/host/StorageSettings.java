@@ -1,6 +1,7 @@
 package dev.belay.qemu.host;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 
 /**
@@ -10,6 +11,7 @@ import java.util.List;
  * @param cephUser the Ceph user, without the prefix {@code client.}
  * @param cephNetworks where a confined process may connect to Ceph's ports, as ADDRESS/PREFIX
  * @param cephPackage the directory of the optional package with Ceph's libraries
+ * @param backupTargetTimeout how long a running backup waits for a silent target
  */
 public record StorageSettings(
         boolean trustsFileLocks,
@@ -17,7 +19,8 @@ public record StorageSettings(
         String cephUser,
         Path cephKeyring,
         List<String> cephNetworks,
-        Path cephPackage) {
+        Path cephPackage,
+        Duration backupTargetTimeout) {
     public static final StorageSettings DEFAULT =
             new StorageSettings(
                     false,
@@ -26,7 +29,8 @@ public record StorageSettings(
                     Path.of("/etc/ceph/ceph.client.belay.keyring"),
                     List.of("0.0.0.0/0", "::/0"),
                     // The bundled QEMU's wrappers read the same variable.
-                    Path.of(System.getenv().getOrDefault("BELAY_CEPH", "/usr/lib/belay-ceph")));
+                    Path.of(System.getenv().getOrDefault("BELAY_CEPH", "/usr/lib/belay-ceph")),
+                    Duration.ofMinutes(2));
 
     public StorageSettings {
         cephNetworks = List.copyOf(cephNetworks);

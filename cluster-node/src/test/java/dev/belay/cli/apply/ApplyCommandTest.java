@@ -268,4 +268,30 @@ class ApplyCommandTest {
                     .allMatch(error -> error.matches("(?s).*x\\.yaml:[0-9]+: .+"));
         }
     }
+
+    @Test
+    void postponedVmStillStartsBeforeThoseThatNeedIt() throws IOException {
+        var withAddress = WEB.replace("br0", "br0, mac: '52:54:00:00:00:01'");
+        write("web.yaml", withAddress);
+        apply("");
+        cli.output("vm stop web --kill");
+        write("web.yaml", withAddress.replace(":01", ":02"));
+        write("a.yaml", withAddress.replace("web", "db"));
+        write("b.yaml", WEB.replace("web", "app") + "after: [db]\n");
+
+        assertThat(apply("")).as(cli::err).isZero();
+        assertThat(cli.out().lines())
+                .containsSubsequence("change VM web", "create VM db", "create VM app");
+    }
+
+    @Test
+    void newJobNamesItsZoneAndUnusedTag() throws IOException {
+        write("web.yaml", WEB + "tags: [production]\n");
+        write(
+                "backups.yaml",
+                BACKUPS.replace("target: nas", "target: nas\nat: '02:00'\ntag: prod"));
+
+        assertThat(apply("--dry-run")).as(cli::err).isZero();
+        assertThat(cli.out() + cli.err()).contains("times are in UTC", "none has the tag 'prod'");
+    }
 }

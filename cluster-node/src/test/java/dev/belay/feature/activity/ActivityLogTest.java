@@ -77,7 +77,8 @@ class ActivityLogTest {
                         "user: Delete shop: DONE",
                         "user: Add backup target nas: DONE",
                         "user: Change backup target nas: directory from /backup to /mnt/nas: DONE");
-        assertThat(log("?name=shop&text=START")).hasSize(1);
+        assertThat(log("?name=shop&text=START")).hasSize(2);
+        assertThat(log("?name=web")).isEmpty();
         assertThat(log("?by=Belay")).hasSize(1);
     }
 

@@ -1,6 +1,7 @@
 package dev.belay.feature.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
@@ -23,8 +24,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -79,8 +82,62 @@ class DailyBackupsTest {
                 cluster::backUp,
                 new RunningBackups(),
                 () -> isLeader,
+                directory -> directory,
                 TEST_KIT.system(),
                 Clock.fixed(time, ZoneOffset.UTC));
+    }
+
+    private static void runDue(BackupScheduler scheduler) throws InterruptedException {
+        scheduler.poll();
+        await().pollInterval(Duration.ofMillis(5)).until(scheduler::isIdle);
+    }
+
+    @Test
+    void hungTargetDelaysOnlyTheSchedulesOnItsMount() throws InterruptedException {
+        var directories = Map.of("a", "/nas/a", "b", "/nas/b");
+        directories.forEach((name, directory) -> {
+            var vm = new VmName(name);
+            assertThat(
+                            cluster.request(
+                                    vm, new VmInput.Create(VmSpec.of(vm, 64), true), AUDIT_RECORD))
+                    .isCompleted();
+            assertThat(
+                            cluster.request(
+                                    Singletons.BACKUP_PLANS,
+                                    new PlanBackups(
+                                            vm,
+                                            Optional.of(
+                                                    new DailySchedule(directory, 7, 3, 0, "UTC"))),
+                                    Optional.empty()))
+                    .isCompleted();
+        });
+        var hungBackups = new AtomicInteger();
+        BackupService service =
+                (vm, parameters, options) -> {
+                    if (vm.name().equals(WEB)) {
+                        return cluster.backUp(vm, parameters, options);
+                    }
+                    hungBackups.incrementAndGet();
+                    return new CompletableFuture<>();
+                };
+        var scheduler =
+                new BackupScheduler(
+                        cluster,
+                        cluster,
+                        service,
+                        new RunningBackups(),
+                        () -> true,
+                        directory -> directory.substring(0, 4),
+                        TEST_KIT.system(),
+                        Clock.fixed(now, ZoneOffset.UTC));
+        for (int i = 0; i < 3; i++) {
+            scheduler.poll();
+        }
+
+        await().until(() -> webPlan().lastSuccess().isPresent() && hungBackups.get() > 0);
+        scheduler.close();
+        await().until(scheduler::isIdle);
+        assertThat(hungBackups).hasValue(1);
     }
 
     private BackupPlan webPlan() {
@@ -95,20 +152,20 @@ class DailyBackupsTest {
 
     @Test
     void onlyLeaderRunsBackupAndNeverRepeatsIt() throws InterruptedException {
-        newScheduler(false, now).poll();
+        runDue(newScheduler(false, now));
         assertThat(cluster.lastBackupParameters).isEmpty();
 
         cluster.backupPlansOverride = Optional.of(cluster.state(Singletons.BACKUP_PLANS));
         var leader = newScheduler(true, now);
-        leader.poll();
+        runDue(leader);
         assertThat(cluster.lastBackupParameters.orElseThrow().directory())
                 .matches("/backup/web-\\d{8}-\\d{6}");
         assertThat(cluster.lastBackupParameters.orElseThrow().keepCount()).isEqualTo(7);
         cluster.lastBackupParameters = Optional.empty();
-        leader.poll();
+        runDue(leader);
         cluster.backupPlansOverride = Optional.empty();
-        leader.poll();
-        newScheduler(true, now).poll();
+        runDue(leader);
+        runDue(newScheduler(true, now));
 
         assertThat(cluster.lastBackupParameters).isEmpty();
         assertThat(webPlan().lastSuccess().flatMap(BackupAttempt::directory))
@@ -119,7 +176,7 @@ class DailyBackupsTest {
     void reportsFailureUntilNextBackupSucceeds() throws InterruptedException {
         cluster.streamOutput =
                 Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
-        newScheduler(true, now).poll();
+        runDue(newScheduler(true, now));
         assertThat(backupConcerns())
                 .singleElement()
                 .satisfies(concern -> {
@@ -129,18 +186,18 @@ class DailyBackupsTest {
                 });
 
         cluster.streamOutput = Optional.of(SUCCESS_PROGRESS_LINE);
-        newScheduler(true, now.plus(Duration.ofMinutes(5))).poll();
+        runDue(newScheduler(true, now.plus(Duration.ofMinutes(5))));
 
         assertThat(backupConcerns()).isEmpty();
     }
 
     @Test
     void stoppedVmIsSkippedAndReportedOverdue() throws InterruptedException {
-        newScheduler(true, now.minus(Duration.ofDays(2))).poll();
+        runDue(newScheduler(true, now.minus(Duration.ofDays(2))));
         assertThat(cluster.request(WEB, new VmInput.Stop(true), AUDIT_RECORD)).isCompleted();
         cluster.lastBackupParameters = Optional.empty();
 
-        newScheduler(true, now).poll();
+        runDue(newScheduler(true, now));
 
         assertThat(cluster.lastBackupParameters).isEmpty();
         assertThat(backupConcerns())

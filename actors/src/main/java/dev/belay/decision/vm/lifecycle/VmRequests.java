@@ -206,7 +206,7 @@ final class VmRequests {
                     "VM '%s' was just changed or deleted by someone else. Review it and try again"
                             .formatted(vm.spec().name()));
         }
-        if (vm.spec().isPinnedByLocalDisk()) {
+        if (revert.spec().isPinnedByLocalDisk()) {
             return conflict(
                     "VM '%s' has a local disk, which cannot be reverted. Detach it first"
                             .formatted(vm.spec().name()));
