@@ -113,9 +113,24 @@ class FullClusterTest {
         assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/files", spec.toString()).status())
                 .isEqualTo(202);
 
-        cluster.belay("vm restore --replace --wait " + backup);
+        assertThat(cluster.belay("vm restore --replace --wait " + backup))
+                .contains("are detached: " + local);
         awaitMirrored("files");
         assertThat(local).exists();
         cluster.deleteVm("files");
+    }
+
+    @Test
+    void newVmIsNotToldToRemoveBackupsOfRenamedOne(@TempDir Path backups) throws IOException {
+        create("old", 32);
+        cluster.belay("vm backup old --keep 1 --to " + backups);
+        cluster.belay("vm stop old --kill --wait");
+        cluster.belay("vm rename old kept");
+        create("old", 32);
+
+        assertThat(cluster.belay("vm backup old --keep 1 --to " + backups))
+                .doesNotContain("remove them");
+        assertThat(cluster.belay("vm backups kept")).contains(backups.toString());
+        List.of("old", "kept").forEach(cluster::deleteVm);
     }
 }

@@ -159,6 +159,10 @@ public final class BackupHistory {
         return owners.idsOf(vm).reversed().stream().skip(1).limit(MAX_EARLIER_IDS).toList();
     }
 
+    public List<String> idsRenamedFrom(VmName name) {
+        return owners.idsRenamedFrom(name).stream().limit(MAX_EARLIER_IDS).toList();
+    }
+
     public boolean hasBackup(VmName vm) {
         return owners.findByName(vm)
                 .filter(owner -> !owner.targetDirectories().isEmpty())

@@ -276,6 +276,16 @@ public final class BackupOwners {
         return latestVm(name).map(vm -> List.copyOf(vm.ownerState.vmIds)).orElse(List.of());
     }
 
+    /** Returns the IDs of the VMs that had this name, and now exist under another. */
+    public synchronized List<String> idsRenamedFrom(VmName name) {
+        return vmsNamed(name).reversed().stream()
+                .filter(vm ->
+                        latestOf(vm.ownerState).deletion.isEmpty()
+                                && !latestOf(vm.ownerState).spec.name().equals(name))
+                .map(vm -> vm.id)
+                .toList();
+    }
+
     public synchronized Optional<BackupOwner> findById(String vmId) {
         return findVm(vmId).map(this::toOwner);
     }

@@ -17,6 +17,7 @@ import java.util.Optional;
  * @param sourceDoubt why the disk copy that the server will read may be wrong, as a clause that can
  *     follow "because"; empty for a trusted copy
  * @param earlierVmIds the IDs that this VM had before it was renamed or created again
+ * @param renamedVmIds the IDs that other VMs had under this name, before they were renamed
  */
 @RecordBuilder
 public record BackupContext(
@@ -27,13 +28,15 @@ public record BackupContext(
         @WireName("recorded") List<String> recordedBackupNames,
         @WireName("previous") List<StoredBackup> latestBackupPerServer,
         @Since(5) Optional<String> sourceDoubt,
-        @Since(5) List<String> earlierVmIds)
+        @Since(5) List<String> earlierVmIds,
+        @Since(5) List<String> renamedVmIds)
         implements BackupContextBuilder.With {
     public BackupContext {
         sourceImages = List.copyOf(sourceImages);
         recordedBackupNames = List.copyOf(recordedBackupNames);
         latestBackupPerServer = List.copyOf(latestBackupPerServer);
         earlierVmIds = List.copyOf(earlierVmIds);
+        renamedVmIds = List.copyOf(renamedVmIds);
     }
 
     public BackupContext(
@@ -51,6 +54,7 @@ public record BackupContext(
                 recordedBackupNames,
                 latestBackupPerServer,
                 Optional.empty(),
+                List.of(),
                 List.of());
     }
 }

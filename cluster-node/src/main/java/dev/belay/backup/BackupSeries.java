@@ -377,7 +377,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 || matchingOrigin(backup)
                         .filter(origin ->
                                 origin.series().equals(newestOrigin.series())
-                                        && !newestOrigin.continuesSeriesOf(origin))
+                                        && !newestOrigin.continuesSeriesOf(origin)
+                                        && !context.renamedVmIds().contains(origin.vmId()))
                         .isPresent();
     }
 

@@ -1,6 +1,7 @@
 package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.belay.backup.BackupDirectory;
@@ -138,22 +139,36 @@ final class VmRestoreCommand extends VmSubcommand {
                         "Use belay vm revert, restore it under another name with --as, or delete it first.");
             }
             rejectIfFromOtherCluster(session, backup, name);
+            if (findOwner(session, backup)
+                    .filter(owner -> owner.hasNonNull("deleted"))
+                    .isPresent()) {
+                session.err()
+                        .println(
+                                "WARNING: This backup is from an earlier VM that was deleted, not from the current '%s'."
+                                        .formatted(name));
+            }
         }
         try (var _ = new BackupPin(session, backup.path())) {
             verifyAndRestore(session, backup, name, existingVm.isPresent());
         }
     }
 
-    private static Optional<String> findRenamedVm(Session session, BackupDirectory backup)
+    private static Optional<JsonNode> findOwner(Session session, BackupDirectory backup)
             throws InterruptedException {
         var origin = backup.origin();
         return origin.isEmpty()
                 ? Optional.empty()
                 : session.client()
                         .getIfExists("/backups/owner?vmId=" + ApiPaths.encode(origin.get().vmId()))
-                        .filter(owner -> !owner.body().hasNonNull("deleted"))
-                        .map(owner -> owner.body().path("vm").asText())
-                        .filter(name -> !name.equals(backup.vmName()));
+                        .map(Response::body);
+    }
+
+    private static Optional<String> findRenamedVm(Session session, BackupDirectory backup)
+            throws InterruptedException {
+        return findOwner(session, backup)
+                .filter(owner -> !owner.hasNonNull("deleted"))
+                .map(owner -> owner.path("vm").asText())
+                .filter(name -> !name.equals(backup.vmName()));
     }
 
     private void verifyAndRestore(

@@ -175,8 +175,19 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                 Stream.concat(
                         BackupGapConcerns.ofUnusedTag(job, vms).stream(),
                         Stream.of(BackupGapConcerns.paused()).filter(_ -> state.isPaused()));
+        var unstarted =
+                vms.stream()
+                        .filter(vm ->
+                                job.selects(vm.spec())
+                                        && !job.covers(vm)
+                                        && vm instanceof VmState.Stopped
+                                        && caller.canAccess(vm.name())
+                                        && history.owners().lastBackupOf(vm.name()).isPresent())
+                        .map(vm ->
+                                "The backup job %s skips %s until it has started from its restored disks."
+                                        .formatted(job.name(), vm.name()));
         return Stream.concat(
-                        gaps,
+                        Stream.concat(gaps, unstarted),
                         concerns.map(concern -> concern.title() + ". " + concern.explanation()))
                 .toList();
     }
@@ -296,7 +307,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                                                 vm.name(), JobResults.Kind.VERIFICATION)));
         return new VmResultView(
                 vm.name(),
-                backups.flatMap(_ -> results.nextAttemptAt(step, Instant.now())),
+                backups.filter(_ -> results.job().covers(vm))
+                        .flatMap(_ -> results.nextAttemptAt(step, Instant.now())),
                 backups.flatMap(Attempts::lastSuccess),
                 backups.flatMap(Attempts::lastFailure),
                 copies.flatMap(Attempts::lastSuccess),

@@ -78,6 +78,8 @@ record BackupStarter(
                         .map(context ->
                                 reader.supports(ClusterFeature.BACKUP_LINEAGE)
                                         ? context.withEarlierVmIds(history.earlierIds(spec.name()))
+                                                .withRenamedVmIds(
+                                                        history.idsRenamedFrom(spec.name()))
                                         : context);
         var refusal =
                 BackupParameters.unsupportedReason(spec)

@@ -130,8 +130,11 @@ final class JobRunner {
                                                 .nextAttemptAt(new Step(vm.name(), kind), now)
                                                 .filter(dueAt ->
                                                         !dueAt.isAfter(now)
-                                                                && (kind != Kind.BACKUP
-                                                                        || isReadyForBackup(vm)))
+                                                                && (kind == Kind.BACKUP
+                                                                        ? isReadyForBackup(vm)
+                                                                        : !isLastBackupRemoved(
+                                                                                results,
+                                                                                vm.name())))
                                                 .map(dueAt ->
                                                         new DueWork(results, target, vm, dueAt))
                                                 .stream()));
@@ -150,6 +153,15 @@ final class JobRunner {
     }
 
     /** A VM that is busy with a migration or another backup just waits, without an alert. */
+    /** There is nothing to verify until the next backup. */
+    private boolean isLastBackupRemoved(JobResults results, VmName vm) {
+        return kind == Kind.VERIFICATION
+                && node.model()
+                        .backupHistory()
+                        .owners()
+                        .isRemoved(vm, results.attempts(new Step(vm, Kind.BACKUP)).lastSuccess());
+    }
+
     private boolean isReadyForBackup(VmState.Present vm) {
         return CompleteDiskCopies.isWorthTrying(vm, node.reader().view())
                 && backups.isFree(vm)

@@ -114,7 +114,7 @@ public record DiskFileView(
                 DiskFileOwners.orphansOf(state),
                 state instanceof Present
                         ? "Left by a revert (see vm revert --undo), restore, start from an outdated copy, choice of another copy, or deleted VM '%s'"
-                        : "Orphaned by deleted VM '%s'");
+                        : "Orphaned by deleted VM '%s', or left there by its rename");
     }
 
     private static String describeVerdict(CopyCheck check) {

@@ -9,6 +9,7 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import java.util.ArrayList;
@@ -71,6 +72,7 @@ final class ReplacedDisks {
     static Optional<String> revertWarning(VmSpec currentSpec, VmSpec revertedSpec) {
         return Stream.of(
                         detachWarning(currentSpec, revertedSpec),
+                        localDisksWarning(currentSpec, revertedSpec),
                         sharedDisksWarning(currentSpec, revertedSpec))
                 .flatMap(Optional::stream)
                 .reduce((first, second) -> first + ". " + second);
@@ -94,7 +96,7 @@ final class ReplacedDisks {
         return detached.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        "These disks did not exist at the restore point, and are detached: %s. Their data is kept, like that of the replaced disks. To undo the revert: belay vm revert %s --undo"
+                        "These disks did not exist at the restore point, and are detached: %s. Their data is kept, like that of the replaced disks. To undo the revert, stop the VM and run: belay vm revert %s --undo"
                                 .formatted(String.join(", ", detached), currentSpec.name()));
     }
 
@@ -128,6 +130,22 @@ final class ReplacedDisks {
             }
         }
         return new VmCreationHandler.ValidatedSpec(changedSpec, warnings);
+    }
+
+    private static Optional<String> localDisksWarning(VmSpec currentSpec, VmSpec revertedSpec) {
+        var paths =
+                currentSpec.disks().stream()
+                        .filter(disk ->
+                                disk.kind() == DiskKind.LOCAL
+                                        && revertedSpec.disks().stream()
+                                                .noneMatch(
+                                                        other -> other.path().equals(disk.path())))
+                        .flatMap(disk -> disk.path().stream())
+                        .toList();
+        return Optional.of(
+                        "These local disks are not in the backup, and are detached: %s. Their files are unchanged."
+                                .formatted(String.join(", ", paths)))
+                .filter(_ -> !paths.isEmpty());
     }
 
     private static List<String> diskNamesOnlyIn(VmSpec spec, VmSpec otherSpec) {

@@ -58,7 +58,7 @@ final class RestoredDisks {
                         "Copy the disk's new settings from belay vm show %s -o yaml."
                                         .formatted(current.name())
                                 + (canUndo
-                                        ? " To undo the revert: belay vm revert %s --undo"
+                                        ? " To undo the revert, stop the VM and run: belay vm revert %s --undo"
                                                 .formatted(current.name())
                                         : ""));
             }

@@ -124,7 +124,7 @@ public final class SnapshotSource implements BackupSource {
     }
 
     private String interruptedMessage() {
-        return "It was interrupted, because VM '%1$s' was powered off, failed over or lost its disk copy on %2$s. Try again. For the cause: belay events %1$s"
+        return "It was interrupted, because VM '%1$s' was powered off, restored, failed over or lost its disk copy on %2$s. Try again. For the cause: belay events %1$s"
                 .formatted(replica.replicaId().vm(), replica.replicaId().server());
     }
 

@@ -145,7 +145,7 @@ final class VmChanges {
                         .findFirst();
         if (misplacedReplica.isPresent()) {
             return conflict(
-                    "VM '%s' is currently on %s, which is not listed in placement.only"
+                    "VM '%s' or its second copy is currently on %s, which is not listed in placement.only"
                             .formatted(requested.name(), misplacedReplica.get().server()));
         }
         var specAtCurrentLevel = requested.withLevel(current.level());
