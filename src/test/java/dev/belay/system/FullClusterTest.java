@@ -104,7 +104,7 @@ class FullClusterTest {
         var backup = BackupDirectory.listIn(backups).getFirst().path();
         var local = Files.write(backups.resolve("local.raw"), new byte[1 << 20]);
         cluster.belay("vm stop files --kill --wait");
-        var spec = lab.get("/api/v1/vms/files/specification").orElseThrow();
+        var spec = lab.get("/api/v1/vms/files").orElseThrow();
         spec.withArrayProperty("disks")
                 .addObject()
                 .put("name", "l")
@@ -130,7 +130,7 @@ class FullClusterTest {
 
         assertThat(cluster.belay("vm backup old --keep 1 --to " + backups))
                 .doesNotContain("remove them");
-        assertThat(cluster.belay("vm backups kept")).contains(backups.toString());
+        assertThat(cluster.belay("vm backups kept")).contains("old-2");
         List.of("old", "kept").forEach(cluster::deleteVm);
     }
 }

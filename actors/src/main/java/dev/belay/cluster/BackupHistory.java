@@ -124,6 +124,8 @@ public final class BackupHistory {
             } else if (event instanceof VmEvent.RenameCompleted completed) {
                 restoreSourceImages.put(spec.name(), List.of());
                 reverts.followRename(completed.from(), spec.name());
+            } else if (event instanceof VmEvent.DisksInherited) {
+                restoreSourceImages.put(spec.name(), List.of());
             } else if (event instanceof VmEvent.VmDeleted) {
                 reverts.forget(spec.name());
             }

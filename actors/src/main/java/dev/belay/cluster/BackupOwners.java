@@ -161,7 +161,13 @@ public final class BackupOwners {
                                     .findFirst();
                     default -> Optional.empty();
                 };
-        if (event instanceof VmEvent.RenameCompleted) {
+        boolean hasInherited =
+                event instanceof VmEvent.DisksInherited
+                        && vm.ownerState.vmIds.size() > 1
+                        && predecessor
+                                .filter(old -> !old.ownerState.equals(vm.ownerState))
+                                .isPresent();
+        if (event instanceof VmEvent.RenameCompleted || hasInherited) {
             // Its specification may still name a backup, but its creation was no restore.
             vm.ownerState.vmIds.remove(vm.id);
             vm.ownerState = new OwnerState();

@@ -180,4 +180,29 @@ class BackupOwnersTest {
         assertThat(restored.ownersWithBackups())
                 .containsExactly(owners.findByName(shop.name()).orElseThrow());
     }
+
+    @Test
+    void inheritedDisksOutweighTheBackupThatTheyOnceCameFrom() {
+        givenDeletedVmWithBackup(SPEC);
+        var fromBackup = SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2")));
+        createVm(SPEC);
+        owners.apply(
+                new BackupPlanEvent.BackupStored(
+                        EVENT_TIME,
+                        WEB,
+                        new StoredBackup(new ServerName("alpha"), "/b/web-2", "/", "", List.of())));
+        owners.apply(fromBackup, new VmEvent.VmDeleted(EVENT_TIME, new Epoch(4)));
+        createVm(fromBackup);
+        var disks =
+                new OrphanedDisks(
+                        List.of(ROOT),
+                        Set.of(),
+                        DiskHistory.HAS_RUN.ownedEpochs(new Epoch(4)),
+                        false);
+
+        owners.apply(fromBackup, new VmEvent.DisksInherited(EVENT_TIME, disks, Optional.empty()));
+
+        assertThat(owners.findByName(WEB).orElseThrow().diskNamesByBackup())
+                .containsOnlyKeys("web-2");
+    }
 }
