@@ -33,6 +33,7 @@ class ScenariosTest {
         if (!Files.exists(expectedLogFile)) {
             Files.writeString(expectedLogFile, log);
         }
+        assertThat(log).as("%s", scenario).doesNotContain("MISSED ITS CASE");
         assertThat(log).isEqualTo(Files.readString(expectedLogFile));
         // "BROKEN" marks a violated invariant, which is allowed only if the scenario disables a
         // safeguard.

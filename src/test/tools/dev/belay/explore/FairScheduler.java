@@ -280,7 +280,7 @@ final class FairScheduler {
         }
     }
 
-    private void drainMessagesAndWork() {
+    void drainMessagesAndWork() {
         int deliveredCount = 0;
         boolean progressed = true;
         while (progressed && deliveredCount < MAX_DELIVERIES) {

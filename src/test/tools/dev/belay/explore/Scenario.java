@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Runs a scripted scenario on a simulated cluster and produces a log. Each line of the script is a
@@ -20,6 +21,7 @@ import java.util.Set;
 public final class Scenario {
     private final List<String> log = new ArrayList<>();
     private final Set<String> heldMessageKinds = new HashSet<>();
+    private final Set<String> unmatchedHolds = new TreeSet<>();
     private final Set<String> slowDiskServers = new HashSet<>();
     private final Map<String, Integer> nextStartOutcomes = new HashMap<>();
     private final World world;
@@ -105,6 +107,9 @@ public final class Scenario {
                 log.add("%4d > %s".formatted(world.now, command));
                 execute(command.split("\\s+"));
             }
+            if (!unmatchedHolds.isEmpty()) {
+                log.add("MISSED ITS CASE: nothing was held of " + unmatchedHolds);
+            }
             log.add("all invariants held");
         } catch (InvariantViolationException e) {
             log.add("BROKEN: " + e.getMessage());
@@ -150,7 +155,13 @@ public final class Scenario {
             case "begin-told" -> scheduler.startNodesAndVms();
             case "slow-disk" -> slowDiskServers.add(target);
             case "run" -> runRounds(Integer.parseInt(target));
-            case "hold" -> heldMessageKinds.add(target);
+            case "hold" -> {
+                heldMessageKinds.add(target);
+                unmatchedHolds.add(target);
+            }
+            case "expect" ->
+                    requireInLog(String.join(" ", List.of(tokens).subList(1, tokens.length)));
+            case "deliver" -> scheduler.drainMessagesAndWork();
             case "free" -> heldMessageKinds.remove(target);
             case "lose" -> dropMessages(target);
             case "agent-does" ->
@@ -254,7 +265,30 @@ public final class Scenario {
         }
     }
 
+    private boolean holds(String kind) {
+        boolean isHeld = heldMessageKinds.contains(kind);
+        if (isHeld) {
+            unmatchedHolds.remove(kind);
+        }
+        return isHeld;
+    }
+
+    /** Looks at what happened since the last command that was no expectation or wait. */
+    private void requireInLog(String text) {
+        boolean hasHappened =
+                log.reversed().stream()
+                        .takeWhile(line -> !line.matches(" *[0-9]+ > (?!expect |run ).*"))
+                        .anyMatch(line -> !line.matches(" *[0-9]+ > .*") && line.contains(text));
+        if (!hasHappened) {
+            log.add("MISSED ITS CASE: the log lacks this");
+        }
+    }
+
     private void dropMessages(String kind) {
+        if (world.messagesInFlight.stream()
+                .noneMatch(envelope -> messageKind(envelope.message()).equals(kind))) {
+            log.add("MISSED ITS CASE: there is no such message");
+        }
         for (var envelope : List.copyOf(world.messagesInFlight)) {
             if (messageKind(envelope.message()).equals(kind)) {
                 takeStep(Verb.DROP_MESSAGE, envelope.id());
@@ -283,21 +317,21 @@ public final class Scenario {
      */
     private boolean allowsStep(Step step) {
         if (step.verb() == Verb.REFRESH_VIEW) {
-            return !heldMessageKinds.contains("View");
+            return !holds("View");
         }
         if (step.verb() == Verb.DELIVER) {
             var envelope = world.findEnvelope(step.a());
-            return envelope == null || !heldMessageKinds.contains(messageKind(envelope.message()));
+            return envelope == null || !holds(messageKind(envelope.message()));
         }
         if (step.verb() == Verb.REPORT_REACHABLE) {
-            return !heldMessageKinds.contains("Responded");
+            return !holds("Responded");
         }
         if (step.verb() == Verb.COMPLETE_OPERATION) {
             var server = world.servers[step.a()];
             if (slowDiskServers.contains(server.name()) && isMergingOverlays(server, step.b())) {
                 return false;
             }
-            if (heldMessageKinds.contains("Copy") && server.pendingWork.get(step.b()).isCopying()) {
+            if (server.pendingWork.get(step.b()).isCopying() && holds("Copy")) {
                 return false;
             }
             var outcome = nextStartOutcomes.get(server.name());
