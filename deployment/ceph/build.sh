@@ -7,7 +7,12 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
 . "$here/../setup/lib.sh"
 
-recipe=ceph-$(cat "$here/rbd.c" "$here/build.sh" | sha256sum | cut -c 1-12)
+newer=()
+if [ -n "${BELAY_CEPH_DEBS:-}" ]; then
+  newer=("$(realpath "$BELAY_CEPH_DEBS")"/*.deb)
+  [ -f "${newer[0]}" ] || die "BELAY_CEPH_DEBS names $BELAY_CEPH_DEBS, which has no .deb file"
+fi
+recipe=ceph-$(cat "$here/rbd.c" "$here/build.sh" "${newer[@]}" | sha256sum | cut -c 1-12)
 
 resolve() { debian_resolve "$debian_release" librbd1; }
 
@@ -15,7 +20,13 @@ fetch() {
   local root=$belay_staging/root headers=$belay_staging/headers out=$belay_staging/out libraries
   libraries=$root/usr/lib/x86_64-linux-gnu
   "$here/../setup/packages.sh"
-  debian_closure "$root" "$debian_release" librbd1
+  if [ ${#newer[@]} = 0 ]; then
+    debian_closure "$root" "$debian_release" librbd1
+  else
+    # apt fetches their dependencies, but leaves the given files where they are.
+    debian_closure "$root" "$debian_release" "${newer[@]}"
+    unpack_debs "$root" "$debian_release" "${newer[@]}"
+  fi
   debian_unpack "$headers" "$debian_release" librbd-dev librados-dev
   mkdir -p "$out/lib" "$out/copyright"
   gcc -std=gnu17 -O2 -Wall -Wextra -Werror -isystem "$headers/usr/include" -o "$out/lib/belay-rbd" "$here/rbd.c" \

@@ -48,6 +48,8 @@ debian_update() {
     echo "$entry $mirror $suite main"
     [[ -z $security || $suite = *-* ]] || echo "$entry $security $suite-security main"
   done >"$debian_apt/sources.list"
+  [ -z "${debian_snapshot:-}" ] ||
+    echo "${entry%]} check-valid-until=no] $debian_snapshot $debian_release-backports main" >>"$debian_apt/sources.list"
   private_apt -o APT::Update::Error-Mode=any update
 }
 
@@ -73,17 +75,22 @@ installed_packages() { # <root> [<package>…]
   dpkg-query --admindir="$1/var/lib/dpkg" --show --showformat="$package_columns $system\n" "${@:2}"
 }
 
-unpack_downloads() { # <directory> <suite> <apt-get argument>…
-  local deb archives=$debian_apt/cache/archives
+unpack_debs() { # <directory> <suite> <file>…
+  local deb
   mkdir -p "$1"
-  rm -f "$archives"/*.deb
-  (cd "$archives" && suite_apt "${@:2}")
-  for deb in "$archives"/*.deb; do
+  for deb in "${@:3}"; do
     dpkg-deb -x "$deb" "$1"
     dpkg-deb --show --showformat="$package_columns debian ${2%%-*}\n" "$deb" >>"$1/packages.txt"
   done
-  rm -f "$archives"/*.deb
   LC_ALL=C sort -u -o "$1/packages.txt" "$1/packages.txt"
+}
+
+unpack_downloads() { # <directory> <suite> <apt-get argument>…
+  local archives=$debian_apt/cache/archives
+  rm -f "$archives"/*.deb
+  (cd "$archives" && suite_apt "${@:2}")
+  unpack_debs "$1" "$2" "$archives"/*.deb
+  rm -f "$archives"/*.deb
 }
 
 # Unpacks packages with all their dependencies, including libc, and lists them in <directory>/packages.txt.

@@ -17,6 +17,8 @@ needed=11.1
 recipe=qemu-$(tested_series qemu)-7 # the last number counts changes to this recipe
 programs="qemu-system-x86_64 qemu-storage-daemon qemu-img"
 packages=(qemu-system-x86 qemu-utils ovmf swtpm)
+# The backports keep only their newest QEMU. This is their state on a day when that was the tested one.
+snapshot=${BELAY_DEBIAN_SNAPSHOT:-https://snapshot.debian.org/archive/debian/20270103T000000Z}
 
 # An untested version is used only where no other can be fetched.
 system_qemu() {
@@ -41,6 +43,19 @@ wrapper() { # <program> [argument that always goes first]…
 prefer_tested() {
   debian_pins=$belay_staging/pins
   printf '%s\n' 'Package: src:qemu' "Pin: version 1:$(tested_series qemu).*" 'Pin-Priority: 995' >"$debian_pins"
+}
+
+offers_tested() { debian_resolve "$debian_release-backports" qemu-system-x86 | grep "^qemu-system-x86 1:$(tested_series qemu)\." >/dev/null; }
+
+# A machine that has a copy already keeps it instead: see the end of fetch.
+find_tested() {
+  debian_update
+  if [ "${BELAY_REFRESH:-}" = untested ] || [ -d "$current" ] || offers_tested; then return; fi
+  debian_snapshot=$snapshot
+  { debian_update && offers_tested; } ||
+    die "neither the mirror nor $snapshot has the tested QEMU $(tested_series qemu)." \
+      "Update Belay, set BELAY_DEBIAN_SNAPSHOT to an archive that has it, or accept the mirror's version with" \
+      "BELAY_REFRESH=untested and check it with: ./belay doctor"
 }
 
 resolve() {
@@ -69,6 +84,7 @@ fetch() {
   local program version copy=$belay_staging/copy
   command -v apt-get >/dev/null || die "please install QEMU $needed or newer ($programs)"
   prefer_tested
+  find_tested
   debian_closure "$copy" "$debian_release-backports" "${packages[@]}"
   (cd "$copy" && rm -rf etc var usr/sbin usr/share/man usr/share/locale usr/share/info)
   keep_uefi

@@ -3,6 +3,7 @@
 set -euo pipefail
 umask 022
 unset BELAY_DEBIAN_MIRROR BELAY_DEBIAN_SECURITY_MIRROR
+export BELAY_DEBIAN_SNAPSHOT=file:$PWD/snapshot
 export BELAY_CACHE=$PWD/cache APT_CONFIG=$PWD/apt.conf PATH=$PWD/bin:$PATH
 mkdir -p bin etc/{sources.list.d,apt.conf.d} state/lists
 printf '%s\n' "Dir::Etc \"$PWD/etc\";" "Dir::State \"$PWD/state\";" "Dir::Cache \"$PWD/state\";" \
@@ -54,17 +55,18 @@ add_wg() { # <archive> <suite> <version>
   add_package "$1" "$2" wireguard-tools "$3" 'Source: wireguard'
 }
 
-add_qemu() { # <suite> <version>
+add_qemu() { # <suite> <version> [<archive>]
   local libraries=tree/usr/lib/x86_64-linux-gnu
   mkdir -p tree/usr/share/{OVMF,ovmf,qemu,doc} $libraries/{swtpm,qemu}
   echo data | tee tree/usr/share/{qemu/OVMF,OVMF/OVMF_{CODE_4M,CODE_4M.secboot,VARS_4M.ms}}.fd >$libraries/swtpm/library
   printf '%s\n' '#!/bin/sh' "echo QEMU emulator version $2" >$libraries/ld-linux-x86-64.so.2
   chmod +x $libraries/ld-*
-  add_package debian "$1" qemu-system-x86 "1:$2" 'Source: qemu' 'Provides: qemu-utils, ovmf, swtpm'
+  add_package "${3:-debian}" "$1" qemu-system-x86 "1:$2" 'Source: qemu' 'Provides: qemu-utils, ovmf, swtpm'
   mkdir -p $libraries/qemu
   echo driver >$libraries/qemu/block-rbd.so
-  add_package debian "$1" qemu-block-extra "1:$2" 'Source: qemu'
+  add_package "${3:-debian}" "$1" qemu-block-extra "1:$2" 'Source: qemu'
 }
 
 for name in $debian_suites; do suite debian "$name"; done
 suite debian-security "$debian_release-security"
+suite snapshot "$debian_release-backports"

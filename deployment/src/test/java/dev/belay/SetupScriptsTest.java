@@ -117,8 +117,29 @@ class SetupScriptsTest {
     }
 
     @Test
+    void takesTestedQemuFromSnapshotWhenTheMirrorHasMovedOn() throws IOException {
+        assertThat(
+                        run(
+                                """
+                                add_qemu trixie-backports 99.0.0
+                                add_qemu trixie-backports "$(tested_series qemu).77" snapshot
+                                "$belay_setup/qemu.sh" --private
+                                """))
+                .containsPattern("/qemu-[0-9.]+77-")
+                .doesNotContain("warning");
+    }
+
+    @Test
+    void explainsThatNoArchiveHasTheTestedQemu() throws IOException {
+        assertThat(run("add_qemu trixie-backports 99.0.0; ! \"$belay_setup/qemu.sh\" --private"))
+                .contains("BELAY_DEBIAN_SNAPSHOT", "BELAY_REFRESH=untested");
+    }
+
+    @Test
     void warnsAboutUntestedQemuVersion() throws IOException {
-        assertThat(run("add_qemu trixie-backports 99.0.0; \"$belay_setup/qemu.sh\" --private"))
+        assertThat(
+                        run(
+                                "add_qemu trixie-backports 99.0.0; BELAY_REFRESH=untested \"$belay_setup/qemu.sh\" --private"))
                 .contains("/qemu-99.0.0-", "QEMU 99.0.0 is untested");
         assertThat(dir.resolve("cache")).isDirectoryNotContaining("glob:**/.making.*");
     }
