@@ -12,16 +12,23 @@ import java.util.Optional;
  * @param unanswered how long a heartbeat's reply has been awaited, or 0
  * @param needsReply whether beacons were lost since the last reply
  * @param reconnecting for how long beacons have arrived again since then
+ * @param mayBeSlow whether either node has lacked CPU time during this wait
+ * @param isNew whether the member has never replied
  */
-record MemberHealth(long silence, int unanswered, boolean needsReply, int reconnecting) {
+record MemberHealth(
+        long silence,
+        int unanswered,
+        boolean needsReply,
+        int reconnecting,
+        boolean mayBeSlow,
+        boolean isNew) {
     /** A new member gets extra time for the first connection. */
-    static final MemberHealth INITIAL = new MemberHealth(-4, 0, false, 0);
+    static final MemberHealth INITIAL = new MemberHealth(-4, 0, false, 0, false, true);
 
-    /** Actors that do not answer for 30 s are stuck, or their port is blocked. */
-    static final int MAX_UNANSWERED = 150;
+    /** Actors that have CPU time and do not answer for 5 s are stuck, or their port is blocked. */
+    static final int MAX_UNANSWERED = 25;
 
-    /** A starved member gets about five times as long. */
-    private static final int STARVED_SLOWDOWN = 6;
+    static final int MAX_UNANSWERED_IF_SLOW = 750;
 
     static final int MAX_RECONNECTING = 25;
 
@@ -32,31 +39,34 @@ record MemberHealth(long silence, int unanswered, boolean needsReply, int reconn
      *
      * @param contact empty unless the beacons come from this member's process
      * @param isCheckDue whether to ask for a heartbeat even if the beacons are fine
+     * @param isStarved whether this node lacks CPU time
      */
-    MemberHealth afterTick(Optional<Contact> contact, boolean hasReplied, boolean isCheckDue) {
+    MemberHealth afterTick(
+            Optional<Contact> contact, boolean hasReplied, boolean isCheckDue, boolean isStarved) {
         int waited = hasReplied ? 0 : unanswered;
+        boolean isSlow =
+                (mayBeSlow && !hasReplied)
+                        || isStarved
+                        || contact.filter(Contact::isStarved).isPresent();
+        int limit = isSlow || isNew ? MAX_UNANSWERED_IF_SLOW : MAX_UNANSWERED;
         boolean sawLoss =
                 contact.filter(beacons -> !beacons.isLossless()).isPresent()
                         || (needsReply && !hasReplied);
         long beaconAge =
-                contact.filter(_ -> !sawLoss && waited < MAX_UNANSWERED)
+                contact.filter(_ -> !sawLoss && waited < limit)
                         .map(Contact::missed)
                         .orElse(Long.MAX_VALUE);
         boolean awaitsReply = waited > 0 || isCheckDue || beaconAge >= Contact.OVERDUE_AFTER_MISSED;
-        boolean isExcused =
-                waited % RESEND_TICKS_WHILE_SLOW > 1
-                        && contact.filter(beacons ->
-                                        beacons.isStarved()
-                                                && beacons.latest().sequence() % STARVED_SLOWDOWN
-                                                        != 0)
-                                .isPresent();
+
         boolean isHeard = contact.filter(beacons -> !beacons.isOverdue()).isPresent();
         int heardAgain = isHeard || reconnecting > 0 ? reconnecting + 1 : 0;
         return new MemberHealth(
                 hasReplied ? 0 : Math.min(silence + 1, beaconAge),
-                awaitsReply ? waited + (isExcused ? 0 : 1) : 0,
+                awaitsReply ? waited + 1 : 0,
                 sawLoss,
-                sawLoss && !hasReplied && silence >= Contact.OVERDUE_AFTER_MISSED ? heardAgain : 0);
+                sawLoss && !hasReplied && silence >= Contact.OVERDUE_AFTER_MISSED ? heardAgain : 0,
+                isSlow && awaitsReply,
+                isNew && !hasReplied);
     }
 
     /** Returns whether the member is back after an outage, and TCP still needs time to notice. */

@@ -32,6 +32,8 @@ public final class MemberMonitor {
 
     private static final int TICKS_PER_CHECK_WHILE_STARVED = 150;
 
+    private static final int TICKS_PER_CHECK_OF_REPORTED_MEMBER = 5;
+
     private final NodeDirectory nodes;
     private final Beacons beacons;
     private final Cluster cluster;
@@ -87,12 +89,12 @@ public final class MemberMonitor {
 
     private void tick() {
         var state = cluster.state();
+        boolean isStarved = beacons.isStarved(nodes.self());
         boolean isRoutineCheck =
-                ++ticks
-                                % (beacons.isStarved(nodes.self())
-                                        ? TICKS_PER_CHECK_WHILE_STARVED
-                                        : TICKS_PER_ROUTINE_CHECK)
+                ++ticks % (isStarved ? TICKS_PER_CHECK_WHILE_STARVED : TICKS_PER_ROUTINE_CHECK)
                         == 0;
+        boolean checksReports =
+                isStarved ? isRoutineCheck : ticks % TICKS_PER_CHECK_OF_REPORTED_MEMBER == 0;
         long turn =
                 isRoutineCheck
                         ? Math.floorMod(ownUid() + checks++, Math.max(1, healthByMember.size()))
@@ -105,9 +107,9 @@ public final class MemberMonitor {
             if (!member.uniqueAddress().equals(cluster.selfUniqueAddress())) {
                 // A member is downed only once no node reaches it, so check what others report.
                 boolean isCheckDue =
-                        isRoutineCheck
-                                && (updated.size() == turn || state.unreachable().contains(member));
-                var health = check(member, isCheckDue);
+                        updated.size() == turn
+                                || (checksReports && state.unreachable().contains(member));
+                var health = check(member, isCheckDue, isStarved);
                 updated.put(member.uniqueAddress(), health);
                 if (health.isReconnecting()) {
                     member.address().getHost().ifPresent(reconnecting::add);
@@ -127,12 +129,13 @@ public final class MemberMonitor {
         }
     }
 
-    private MemberHealth check(Member member, boolean isCheckDue) {
+    private MemberHealth check(Member member, boolean isCheckDue, boolean isStarved) {
         var id = member.uniqueAddress();
         var health =
                 healthByMember
                         .getOrDefault(id, MemberHealth.INITIAL)
-                        .afterTick(beacons.contactWith(id), replied.remove(id), isCheckDue);
+                        .afterTick(
+                                beacons.contactWith(id), replied.remove(id), isCheckDue, isStarved);
         if (health.shouldSendHeartbeat()) {
             heartbeats.tell(member.address(), ActorRef.noSender());
         }

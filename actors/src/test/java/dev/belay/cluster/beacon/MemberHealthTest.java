@@ -16,8 +16,9 @@ class MemberHealthTest {
     private long peerSequence = 1;
     private int heartbeats;
     private int allowance;
+    private boolean isStarved;
     private Contact contact = Contact.first(new Beacon(7, 1, 1000, true, 0, SUMMARY));
-    private MemberHealth health = new MemberHealth(0, 0, false, 0);
+    private MemberHealth health = new MemberHealth(0, 0, false, 0, false, false);
 
     private void receive(long echo, boolean peerLostNothing) {
         contact =
@@ -28,7 +29,7 @@ class MemberHealthTest {
 
     private void tick(boolean hasReplied, boolean isCheckDue) {
         contact = contact.afterTick(sent++);
-        health = health.afterTick(Optional.of(contact), hasReplied, isCheckDue);
+        health = health.afterTick(Optional.of(contact), hasReplied, isCheckDue, isStarved);
         heartbeats += health.shouldSendHeartbeat() ? 1 : 0;
     }
 
@@ -123,7 +124,7 @@ class MemberHealthTest {
         tick(false, true);
         beacons(MemberHealth.MAX_UNANSWERED - 1);
         assertThat(health.silence()).isZero();
-        assertThat(heartbeats).isEqualTo(15);
+        assertThat(heartbeats).isEqualTo(3);
         beacons(5);
         assertThat(health.silence()).isEqualTo(5);
     }
@@ -152,7 +153,7 @@ class MemberHealthTest {
     @Test
     void withoutBeaconsEveryTickSendsAHeartbeat() {
         for (int i = 0; i < 20; i++) {
-            health = health.afterTick(Optional.empty(), i < 15, false);
+            health = health.afterTick(Optional.empty(), i < 15, false, false);
             assertThat(health.shouldSendHeartbeat()).isTrue();
         }
         assertThat(health.silence()).isEqualTo(5);
@@ -162,9 +163,9 @@ class MemberHealthTest {
     void stuckActorsAreNoticedEvenOnAStarvedPeer() {
         allowance = 1;
         tick(false, true);
-        beacons(4 * MemberHealth.MAX_UNANSWERED);
+        beacons(MemberHealth.MAX_UNANSWERED_IF_SLOW - 1);
         assertThat(health.silence()).isZero();
-        beacons(2 * MemberHealth.MAX_UNANSWERED);
+        beacons(6);
         assertThat(health.silence()).isGreaterThan(5);
     }
 
@@ -173,5 +174,29 @@ class MemberHealthTest {
         receive(sent + 1, true);
         tick(false, false);
         assertThat(contact.isOverdue()).isTrue();
+    }
+
+    @Test
+    void starvationOfEitherNodeExtendsOnlyTheCurrentWait() {
+        isStarved = true;
+        tick(false, true);
+        isStarved = false;
+        beacons(10 * MemberHealth.MAX_UNANSWERED);
+        assertThat(health.silence()).isZero();
+
+        tick(true, false);
+        tick(false, true);
+        beacons(MemberHealth.MAX_UNANSWERED + 5);
+        assertThat(health.silence()).isGreaterThan(4);
+    }
+
+    @Test
+    void newMemberGetsLongerForItsFirstReply() {
+        health = MemberHealth.INITIAL;
+        beacons(20);
+        tick(false, true);
+        beacons(10 * MemberHealth.MAX_UNANSWERED);
+
+        assertThat(health.silence()).isZero();
     }
 }
