@@ -7,7 +7,7 @@ FROM ${BASE_IMAGE} AS runtime
 ARG DEBIAN_FRONTEND=noninteractive
 # Belay brings its own QEMU and Java. wireguard-go encrypts on hosts whose kernel cannot.
 RUN apt-get update && apt-get upgrade -y \
-    && apt-get install -y --no-install-recommends ca-certificates iproute2 nftables restic socat wireguard-go wireguard-tools \
+    && apt-get install -y --no-install-recommends ca-certificates iproute2 nftables openssh-client restic socat wireguard-go wireguard-tools \
     && apt-get clean && rm -rf /var/lib/apt/lists/*
 LABEL org.opencontainers.image.title=Belay
 ENV BELAY_CONTAINER=yes

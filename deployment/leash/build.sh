@@ -18,7 +18,8 @@ main() {
       gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker,foreign,epoch,threads}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -o "$belay_staging/belay-links" "$here"/../links/{prober,path,route}.c
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,writes,changes,trim}.c
-    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-flash.so" "$here"/{flash,tpm}.c
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-flash.so" "$here/flash.c"
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-tpm.so" "$here/tpm.c"
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-deltas.so" "$here/deltas.c"
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -U_FORTIFY_SOURCE -o "$belay_staging/belay-header.so" "$here/header.c"
     # With builtins, the replacement for memcpy could be compiled into a call to itself.

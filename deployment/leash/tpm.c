@@ -1,4 +1,4 @@
-// Preloaded into a lockstep secondary that has a TPM, as part of belay-flash.so.
+// Preloaded into a lockstep secondary that has a TPM.
 //
 // QEMU allocates new buffers for the TPM's state at each checkpoint, and never frees the old ones. This library frees them
 // when the guest resumes, because the TPM emulator has received them by then. It relies on no offsets: it frees a buffer
@@ -10,6 +10,8 @@
 #include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <sys/stat.h>
 
 typedef struct {
     uint32_t size;
@@ -32,15 +34,24 @@ static uintptr_t loader_start, loader_size;
 static Buffer allocated[MAX_BUFFERS];
 static int allocated_count;
 
-void *g_malloc(size_t size) {
-    static void *(*_Atomic allocate)(size_t);
-    if (!allocate) allocate = dlsym(RTLD_NEXT, "g_malloc");
-    void *data = allocate(size);
-    uintptr_t caller = (uintptr_t)__builtin_return_address(0);
-    if (caller - loader_start < loader_size && data && allocated_count < MAX_BUFFERS) {
+static void *remember(void *data, size_t size, void *caller) {
+    if ((uintptr_t)caller - loader_start < loader_size && data && allocated_count < MAX_BUFFERS) {
         allocated[allocated_count++] = (Buffer){size, data};
     }
     return data;
+}
+
+void *g_malloc(size_t size) {
+    static void *(*_Atomic allocate)(size_t);
+    if (!allocate) allocate = dlsym(RTLD_NEXT, "g_malloc");
+    return remember(allocate(size), size, __builtin_return_address(0));
+}
+
+// QEMU 11.2 allocates the buffers with this one.
+void *g_try_malloc(size_t size) {
+    static void *(*_Atomic allocate)(size_t);
+    if (!allocate) allocate = dlsym(RTLD_NEXT, "g_try_malloc");
+    return remember(allocate(size), size, __builtin_return_address(0));
 }
 
 static void free_if_held(char *tpm, Buffer buffer) {
@@ -49,6 +60,9 @@ static void free_if_held(char *tpm, Buffer buffer) {
         Buffer *field = (Buffer *)(tpm + offset);
         if (field->data == buffer.data && field->size == buffer.size) {
             tpm_sized_buffer_reset(field);
+            // Tells the self-test, which cannot measure so small a leak.
+            const char *proof = getenv("BELAY_TPM_PROOF");
+            if (proof) mkdir(proof, 0700);
             return;
         }
     }

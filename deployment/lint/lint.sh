@@ -9,10 +9,11 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/../setup/lib.sh"
 cd "${1:-$here/../..}"
 
-files() {
-  find . \( -name target -o -name .git -o -name node_modules -o -path ./src/test/releases \) -prune -o -type f -printf '%P\n' |
-    { grep -vxF -f "$here/exempt.txt" || true; } | sort
+all_files() {
+  find . \( -name target -o -name .git -o -name node_modules -o -path ./src/test/releases \) -prune -o -type f -printf '%P\n'
 }
+
+files() { all_files | { grep -vxF -f "$here/exempt.txt" || true; } | sort; }
 
 shell_scripts() {
   local file line
@@ -63,7 +64,18 @@ mapfile -t javascript < <(files | grep -E '\.[cm]?js$')
 # Tests need no type annotations, and the linter's configuration imports what only the cache has.
 mapfile -t typed < <(printf '%s\n' "${javascript[@]}" | grep -vE '^$|(^|/)src/test/|eslint\.config\.js$')
 
+# Prints each relative import as the two files. This includes the exempt files, through which a circle may run.
+imports() {
+  local file target
+  all_files | { grep '\.js$' || true; } | while read -r file; do
+    sed -n "s#^\(import\|export\) .*'\./\([^']*\.js\)';\$#\2#p" "$file" | while read -r target; do
+      echo "./$file $(dirname "./$file")/$target"
+    done
+  done
+}
+
 status=0
+imports | tsort >/dev/null || { warn "these scripts import each other in a circle"; status=1; }
 [ ${#scripts[@]} = 0 ] || shellcheck --external-sources --source-path=SCRIPTDIR "${scripts[@]}" || status=1
 [ ${#javascript[@]} = 0 ] ||
   "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.js" --max-warnings 0 "${javascript[@]}" || status=1

@@ -221,7 +221,8 @@ needed_libc() {
 set_apart() { # <Belay's folder>
   local part
   mkdir "$1/dist"
-  for part in belay belay.aot belay-{deltas,flash,header,pages,seek}.so belay-links clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
+  for part in belay belay.aot belay-links clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
+  mv "$1"/belay-*.so "$1/dist/"
   install -m 755 "$root/deployment/package/front" "$1/belay"
 }
 

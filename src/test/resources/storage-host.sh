@@ -43,7 +43,7 @@ LINKS
     ln -s "/dev/${disk##*/}" "/dev/lun$lun"
   done
   mkdir -p /etc/multipath
-  rm -f /usr/lib/udev/rules.d/*-{lvm,persistent-storage,persistent-storage-dm,kpartx}.rules # slow, and not needed
+  rm -f /usr/lib/udev/rules.d/*-{lvm,persistent-storage,persistent-storage-dm}.rules # slow, and not needed
   /usr/lib/systemd/systemd-udevd --daemon
   for portal in 10.96.0.1 10.96.0.9; do
     iscsistart -i "iqn.2026-01.test:host$host" -t iqn.2026-01.test:multipath -g 1 -a $portal
@@ -65,7 +65,7 @@ script=$1/boot$host
 
 nics=()
 for network in c:0 g:1 s:2; do
-  nics+=(-nic "tap,ifname=emu$host${network%:*},script=no,downscript=no,model=virtio-net-pci,mac=02:00:00:97:0$host:1${network#*:}")
+  nics+=(-nic "tap,ifname=emu$host${network%:*},script=,downscript=,model=virtio-net-pci,mac=02:00:00:97:0$host:1${network#*:}")
 done
 # A guest on the emulated CPU's KVM is many times faster than one that is emulated twice.
 gcc -shared -fPIC -O2 -Wall -Wextra -Werror -o "$1/vmrun-fix$host.so" "$here/vmrun-fix.c"

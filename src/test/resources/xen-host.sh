@@ -47,7 +47,7 @@ script=$(mktemp "$shared/dom0-XXXXXX")
 
 nics=()
 for tap in ${TAPS:-}; do
-  nics+=(-nic "tap,ifname=$tap,script=no,downscript=no,model=virtio-net-pci,mac=02:$(md5sum <<<"$tap" | sed -E 's/(..)/\1:/g' | cut -c 1-14)")
+  nics+=(-nic "tap,ifname=$tap,script=,downscript=,model=virtio-net-pci,mac=02:$(md5sum <<<"$tap" | sed -E 's/(..)/\1:/g' | cut -c 1-14)")
 done
 # Xen crashes on the emulated EPYC CPUs. Nehalem has no virtualization, so guests are paravirtual.
 # Coarse timers and no preemption save context switches, each of which flushes the emulator's TLB.

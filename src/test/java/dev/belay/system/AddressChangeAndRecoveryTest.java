@@ -54,6 +54,10 @@ class AddressChangeAndRecoveryTest {
         assertThat(guest.appendLineToDisk("third")).contains(3L);
         commands.recover(survivor, "mir", "paused");
 
+        lab.start("witness");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> Files.exists(lab.dataDirectory("witness").resolve("given-up")));
+        lab.cutPower("witness");
         long mirrorCount = countEvents("MirrorReached");
         var newServers = List.of(lab.addServer(), lab.addServer());
         await().atMost(ClusterDriver.TIMEOUT)

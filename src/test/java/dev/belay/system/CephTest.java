@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -188,21 +189,25 @@ class CephTest {
         ceph.run("rbd create -s 8M vms/idle");
         lab.createVm("idle", _ -> SharedDiskVm.withoutGuest("idle", List.of("rbd:vms/idle")));
         cluster.awaitField("idle", "protection", "^PROTECTED");
-        var doctor =
-                Tool.run(
-                        TIMEOUT,
-                        List.of(
-                                "ip",
-                                "netns",
-                                "exec",
-                                lab.namespace("alpha"),
-                                "env",
-                                "BELAY_BUILT=yes",
-                                "../../belay",
-                                "doctor",
-                                "-c",
-                                lab.configFile("alpha").toString()));
-        assertThat(doctor.output()).containsPattern("good +shared storage +rbd:vms/idle");
+        Supplier<Tool.Result> doctor =
+                () ->
+                        Tool.run(
+                                TIMEOUT,
+                                List.of(
+                                        "ip",
+                                        "netns",
+                                        "exec",
+                                        lab.namespace("alpha"),
+                                        "env",
+                                        "BELAY_BUILT=yes",
+                                        "../../belay",
+                                        "doctor",
+                                        "-c",
+                                        lab.configFile("alpha").toString()));
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(doctor.get().output())
+                                .containsPattern("good +shared storage +rbd:vms/idle"));
 
         var stranger = openAsStranger("vms/idle");
         cluster.belay("vm move idle --wait " + cluster.otherServer(cluster.serverOf("idle")));

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,7 +25,7 @@ class ClusterRecoveryTest {
                     options -> options.withSettings("belay.journal.checkpoint-age = 5s"));
 
     @Test
-    void survivorKeepsVmsAndSchedulesAndIgnoresReturningNode() throws IOException {
+    void survivorKeepsVmsAndSchedulesAndStopsReturningNodes() throws IOException {
         var lab = LAB.lab();
         var cluster = new ClusterDriver(lab);
         var commands = new OfflineCommands(lab);
@@ -73,11 +74,15 @@ class ClusterRecoveryTest {
             assertThat(lab.qemuProcesses(vm)).isEmpty();
             RawApi.call(lab, "POST", "/api/v1/vms/" + vm + "/start", "");
         }
-        await().atMost(ClusterDriver.TIMEOUT)
-                .ignoreExceptions()
-                .until(() ->
-                        RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status()
-                                == 503);
+        lab.start("witness");
+        for (var node : List.of("bravo", "witness")) {
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() ->
+                            lab.lastLogLines(node, 50).stream()
+                                    .anyMatch(
+                                            line -> line.contains("recovered without this node")));
+            assertThat(lab.dataDirectory(node).resolve("given-up")).exists();
+        }
         guests.forEach((vm, guest) -> {
             cluster.awaitReachable(guest);
             assertThat(guest.diskLineCount()).isEqualTo(1);
@@ -91,8 +96,6 @@ class ClusterRecoveryTest {
                 .contains("MirrorReached")
                 .doesNotContain("EventsMissing");
         assertThat(cluster.nodePid("alpha")).isEqualTo(pid);
-        assertThat(RawApi.call(lab.apiUri("bravo"), "GET", "/api/v1/health/ready", "").status())
-                .isEqualTo(503);
     }
 
     private static void awaitRecoveryHint() {

@@ -128,6 +128,39 @@ class ConsoleWorkflowsTest {
     }
 
     @Test
+    void setsHealthCheckAndWarnsBeforeProtectionIsLost() throws IOException {
+        cluster.createVmWithShell("web", "{}");
+        browser.click("web");
+        browser.awaitText("main", "None, so a guest that hangs");
+        browser.click("Health check");
+        browser.click("A TCP port accepts connections");
+        browser.fill("port", "7");
+        browser.click("Save");
+        browser.awaitText("main", "Passing. TCP port 7");
+
+        browser.open(LAB.lab().apiUri("alpha").resolve("/#/server/bravo"));
+        browser.click("Enter maintenance mode");
+        browser.awaitText("dialog", "all VMs lose their protection");
+        browser.click("Cancel");
+        browser.open(LAB.lab().apiUri("alpha").resolve("/#/what-if/alpha"));
+        browser.awaitText("#other-node", "bravo", "witness");
+        browser.click("Nodes");
+        browser.click("Shut down cluster");
+        browser.awaitText("dialog", "every node powers off");
+        browser.click("Cancel");
+    }
+
+    @Test
+    void proposesTheManualsValuesForWindows() {
+        browser.click("Create VM");
+        browser.click("Windows");
+        browser.fill("size", "100");
+
+        browser.awaitTrue(
+                "['memoryMiB: 4G', 'cpus: 2', 'uefi-secure', 'timeZone', '100G'].every((text) => document.querySelector('textarea').value.includes(text))");
+    }
+
+    @Test
     void restoresDeletedVmAndHidesItsBackupsFromNewVmOfSameName() throws IOException {
         var guest = cluster.createVm("files", TestVm.Disk.MIRRORED);
         guest.appendLineToDisk("kept");

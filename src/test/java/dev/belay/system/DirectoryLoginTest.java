@@ -1,10 +1,16 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.node.NullNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.unboundid.ldap.sdk.LDAPConnection;
+import com.unboundid.ldap.sdk.LDAPException;
+import com.unboundid.ldap.sdk.Modification;
+import com.unboundid.ldap.sdk.ModificationType;
 import dev.belay.lab.Lab;
+import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,6 +19,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -153,7 +160,10 @@ class DirectoryLoginTest {
                                         Map.of())
                                 .status())
                 .isEqualTo(422);
-        assertThat(lab.logFile("alpha")).content().contains("the account is disabled");
+        assertThat(lab.logFile("alpha"))
+                .content()
+                .contains("the account is disabled")
+                .containsPattern("login refused from [0-9.]+ for ada: incorrect");
         for (var path : List.of("/providers", "/events?max=1000", "/activity")) {
             assertThat(LoginLab.send(lab, "GET", path, adminToken, Map.of()).body().toString())
                     .contains("example.test")
@@ -162,6 +172,32 @@ class DirectoryLoginTest {
         for (var node : lab.nodes()) {
             assertThat(Files.readString(lab.logFile(node))).doesNotContain(PASSWORD);
         }
+    }
+
+    @Test
+    @Order(2)
+    void userWhoIsDisabledLaterIsLoggedOut() throws IOException, LDAPException {
+        var disabled = logIn("ada@example.test", PASSWORD).token();
+        var enabled = logIn("dora@example.test", PASSWORD).token();
+        var tls = ClientTls.pinnedOrTrustingAll(Optional.empty()).getSocketFactory();
+        try (var connection =
+                new LDAPConnection(
+                        tls,
+                        controller.address,
+                        636,
+                        "Administrator@example.test",
+                        "Admin-secret-1")) {
+            connection.modify(
+                    "CN=ada" + USERS,
+                    new Modification(ModificationType.REPLACE, "userAccountControl", "514"));
+            await().atMost(Duration.ofMinutes(5))
+                    .until(() ->
+                            LoginLab.send(lab, "GET", "/vms", disabled, Map.of()).status() == 401);
+            connection.modify(
+                    "CN=ada" + USERS,
+                    new Modification(ModificationType.REPLACE, "userAccountControl", "512"));
+        }
+        assertThat(LoginLab.send(lab, "GET", "/vms", enabled, Map.of()).status()).isEqualTo(200);
     }
 
     @Test
@@ -206,7 +242,18 @@ class DirectoryLoginTest {
                                 .toString())
                 .contains("one line")
                 .doesNotContain("leaked");
-        change(Map.of("bindPassword", PASSWORD));
+        change(Map.of("userAttribute", "objectClass"));
+        assertThat(
+                        LoginLab.send(
+                                        lab,
+                                        "POST",
+                                        PATH + "/test",
+                                        adminToken,
+                                        Map.of("user", "person"))
+                                .body()
+                                .toString())
+                .containsPattern("several users have this name: CN=.* and CN=");
+        change(Map.of("userAttribute", "sAMAccountName"));
     }
 
     @Test

@@ -143,6 +143,12 @@ class GuestHealthTest {
         cluster.awaitField("typo", "protection", "^PROTECTED");
 
         assertThat(cluster.vm("blank").path("failovers").asInt()).isEqualTo(1);
+        assertThat(cluster.lastFailoverReport("blank").path("guest").asText()).isEqualTo("FAILING");
+        assertThat(cluster.lastFailoverReport("blank").hasNonNull("totalMs")).isFalse();
+        assertThat(lab.get("/api/v1/concerns").orElseThrow().path("concerns"))
+                .anyMatch(concern ->
+                        concern.path("id").asText().equals("vm/blank")
+                                && concern.path("urgency").asText().equals("NOW"));
         assertThat(cluster.vm("typo").path("failovers").asInt()).isZero();
     }
 

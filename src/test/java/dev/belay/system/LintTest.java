@@ -63,4 +63,12 @@ class LintTest {
 
         assertThat(lint()).contains("lint passed", "JavaScript files: 1");
     }
+
+    @Test
+    void failsOnImportsInACircle() throws IOException {
+        Files.writeString(checkout.resolve("a.js"), "import './b.js';\n");
+        Files.writeString(checkout.resolve("b.js"), "import './a.js';\n");
+
+        assertThatThrownBy(this::lint).hasMessageContaining("in a circle");
+    }
 }

@@ -200,6 +200,28 @@ class NfsAndLunTest {
     }
 
     @Test
+    @Order(4)
+    void partitionMappingsBlockLunOnlyWhileTheyAreUsed() throws IOException {
+        storage.run(
+                "printf '\\0\\0\\0\\0\\203\\0\\0\\0\\0\\10\\0\\0\\0\\10\\0\\0' | dd of=/data/iscsi/lun10 bs=1 seek=446 conv=notrunc; printf '\\125\\252' | dd of=/data/iscsi/lun10 bs=1 seek=510 conv=notrunc");
+        var device = "/dev/mapper/" + lun(10).substring("lun:".length());
+        // This is what the udev rule runs after a writer has closed the device.
+        cluster.run("alpha", "kpartx -u -p -part " + device);
+        cluster.run(
+                "alpha", "dmsetup create user --table '0 8 linear %s-part1 0'".formatted(device));
+        assertThat(refusal(lun(10))).contains("itself uses it");
+
+        cluster.run("alpha", "dmsetup remove --retry user");
+        create(SharedDiskVm.withoutGuest("parted", List.of(lun(10))));
+        awaitField("parted", "state", "Running");
+        belay("vm", "stop", "parted", "--kill", "--wait", "--timeout", "600");
+        belay("vm", "delete", "parted");
+        storage.run("dd if=/dev/zero of=/data/iscsi/lun10 count=1 conv=notrunc");
+        SERVERS.forEach(
+                server -> cluster.run(server, "kpartx -d -p -part %s || true".formatted(device)));
+    }
+
+    @Test
     @Order(5)
     void guestLosesNoWriteThroughMigrationAndStorageCut() throws IOException {
         create(

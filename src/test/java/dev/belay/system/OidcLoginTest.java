@@ -149,6 +149,11 @@ class OidcLoginTest {
             browser.click("Continue with sso");
 
             browser.awaitText(".refusal", "outsider", "no group with a role");
+
+            // The codes of Entra ID can be this long.
+            browser.open(
+                    URI.create(lab.apiUri("alpha") + "/?state=other&code=" + "c".repeat(15_000)));
+            browser.awaitText(".refusal", "state does not match");
         }
         assertThat(Files.readString(lab.logFile("alpha")))
                 .contains("state does not match", "no group with a role")

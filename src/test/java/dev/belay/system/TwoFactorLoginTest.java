@@ -66,6 +66,10 @@ class TwoFactorLoginTest {
             logIn(browser, "witness", nextCode);
             browser.awaitText(".refusal", "already used");
             browser.saveScreenshots("code");
+            assertThat(lab.logFile("witness"))
+                    .content()
+                    .containsPattern(
+                            "login refused from [0-9.]+ for ada: the password was correct");
             assertThat(browser.drainScriptErrors()).isEmpty();
 
             assertThat(

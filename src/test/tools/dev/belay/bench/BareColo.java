@@ -36,7 +36,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     private static final String MACHINE_OPTIONS =
             """
             -nodefaults -display none -serial null -device VGA -device qemu-xhci -device usb-tablet
-            -qmp unix:%1$s.qmp,server=on,wait=off -netdev tap,id=net,ifname=colo-%1$s,script=no,downscript=no
+            -qmp unix:%1$s.qmp,server=on,wait=off -netdev tap,id=net,ifname=colo-%1$s,script=,downscript=
             -device virtio-net-pci,netdev=net,romfile= -device virtio-blk-pci,drive=disk
             -blockdev raw,node-name=local,file.driver=file,file.filename=%1$s.raw
             """;

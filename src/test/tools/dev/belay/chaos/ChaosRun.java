@@ -141,6 +141,7 @@ final class ChaosRun {
             }
             var vmNames = cluster.guests().stream().map(Guest::name).toList();
             long faultCount = 0;
+            var alerts = cluster.alertFile().map(file -> new AlertRecorder(file, recorder));
             try (var statusPoller = new VmStatusPoller(recorder, cluster, vmNames)) {
                 progress.report("waiting until all VMs are protected");
                 if (!waiter.await(
@@ -175,10 +176,15 @@ final class ChaosRun {
                 roundRunner.awaitStableProtection();
                 faultCount = roundRunner.injectedFaultCount();
                 clients.forEach(RecordingClient::close);
+                alerts.ifPresent(recorded -> {
+                    recorded.awaitResolutions(cluster, waiter);
+                    recorded.close();
+                });
                 if (!waiter.isStopped()) {
                     readDisks(statusPoller);
                 }
             } finally {
+                alerts.ifPresent(AlertRecorder::close);
                 clients.forEach(RecordingClient::close);
                 probers.forEach(ArpProber::close);
             }

@@ -19,6 +19,13 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     private static final int MAX_FAULTS_PER_ROUND = 3;
     private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 
+    /** Every second round that begins with a power cut lasts long enough to require an alert. */
+    private static final int LONG_OUTAGE_PERIOD = 2;
+
+    static final Duration LONG_OUTAGE = Duration.ofSeconds(65);
+
+    private int powerLossCount;
+
     /** Selects a fault's target node by its role at the time of injection. */
     enum Role {
         PRIMARY,
@@ -134,6 +141,11 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
                                                 .kind()
                                                 .maxDuration()
                                                 .minus(combination.kind().minDuration())));
+        if (combination.kind() == FaultKind.POWER_LOSS
+                && isFirstInRound
+                && ++powerLossCount % LONG_OUTAGE_PERIOD == 0) {
+            duration = LONG_OUTAGE;
+        }
         return new ScheduledFault(
                 combination.kind(), combination.vmIndex(), role, trigger, delay, duration);
     }

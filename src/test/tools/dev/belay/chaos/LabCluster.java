@@ -31,6 +31,8 @@ import java.util.stream.Stream;
  */
 final class LabCluster implements TargetCluster {
     private static final String LAB_NAME = "chaos";
+    private static final Path ALERT_FILE =
+            Path.of("/var/tmp", "belay-chaos-alerts-" + ProcessHandle.current().pid());
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     /** One percent of a gigabit link. */
@@ -136,13 +138,20 @@ final class LabCluster implements TargetCluster {
         this.guests = List.copyOf(guests);
     }
 
+    @Override
+    public Optional<Path> alertFile() {
+        return Optional.of(ALERT_FILE);
+    }
+
     static LabCluster start(Layout layout, ProgressListener progress) {
+        ALERT_FILE.toFile().delete();
+        ALERT_FILE.toFile().deleteOnExit();
         var change = layout.change();
 
         var options =
                 LabOptions.of(LAB_NAME, layout.serverCount(), 1)
                         .withStartupTimeout(TIMEOUT)
-                        .withSettings(layout.settings())
+                        .withSettings(layout.settings() + AlertRecorder.settings(ALERT_FILE))
                         .withFakeClock(true)
                         .withBadSectors(change != ClusterChange.UPDATE)
                         .withLinks(layout.linkCount())

@@ -51,6 +51,11 @@ interface TargetCluster extends AutoCloseable {
 
     Set<FaultKind> supportedFaults();
 
+    /** Returns the file to which the nodes append their alerts, if they were set up to. */
+    default Optional<Path> alertFile() {
+        return Optional.empty();
+    }
+
     /** Returns whether a supported fault can hit this VM. Each must apply to at least one VM. */
     default boolean appliesTo(FaultKind kind, String vm) {
         return true;

@@ -44,6 +44,7 @@ record ChaosHistory(
         List<Span> stalls,
         List<RecordedRevert> reverts,
         List<UnhandledDamage> unhandledDamage,
+        List<HistoryLine> alerts,
         long startedAt,
         long endedAt) {
 
@@ -145,6 +146,7 @@ record ChaosHistory(
         private final Set<VmDiskCopy> fullyReadDisks = new HashSet<>();
         private final Map<String, Long> initialLineCounts = new HashMap<>();
         private final Set<String> unprobedVms = new TreeSet<>();
+        private final List<HistoryLine> alerts = new ArrayList<>();
         private final List<Span> stalls = new ArrayList<>();
         private final Map<String, RecordedRevert> reverts = new HashMap<>();
         private final List<UnhandledDamage> unhandledDamage = new ArrayList<>();
@@ -172,6 +174,10 @@ record ChaosHistory(
          * </ul>
          */
         void accept(HistoryLine entry) {
+            if (entry.source().equals("alerts")) {
+                alerts.add(entry);
+                return;
+            }
             startedAt = Math.min(startedAt, entry.at());
             endedAt = Math.max(endedAt, entry.at());
             switch (entry.event()) {
@@ -310,6 +316,7 @@ record ChaosHistory(
                     List.copyOf(stalls),
                     List.copyOf(reverts.values()),
                     List.copyOf(unhandledDamage),
+                    List.copyOf(alerts),
                     startedAt,
                     endedAt);
         }

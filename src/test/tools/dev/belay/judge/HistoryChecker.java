@@ -24,6 +24,7 @@ public final class HistoryChecker {
                     new ConnectionsSurviveRule(),
                     new NoNeedlessRebootRule(),
                     new DamageRepairedRule(),
+                    new AlertsAreTrueRule(),
                     new ProtectionRestoredRule());
 
     private HistoryChecker() {}

@@ -16,6 +16,7 @@ import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,6 +24,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -36,11 +38,15 @@ public final class EmulatedServers implements AutoCloseable {
 
     private static final String WITNESS = "witness";
     private static final String REMOVE_NETWORK =
-            "for link in emu{c,g,s,store} emu{2,3}{c,g,s}; do ip link delete $link 2>/dev/null || true; done";
+            "for link in emu{c,g,s,store} emu{2,3}{c,g,s}; do ip link delete $link 2>/dev/null || true;"
+                    + " iptables -w -D FORWARD -i $link -o $link -j ACCEPT 2>/dev/null || true; done";
     private static final String CREATE_NETWORK =
             """
             for network in c g s; do
               ip link add emu$network up type bridge
+              # Docker makes iptables drop bridged traffic.
+              rule="FORWARD -i emu$network -o emu$network -j ACCEPT"
+              iptables -w -C $rule 2>/dev/null || iptables -w -I $rule 2>/dev/null || true
               for host in 2 3; do ip tuntap add emu$host$network mode tap; ip link set emu$host$network up master emu$network; done
             done
             ip link set emuc address 02:00:00:97:00:00; ip address add 10.97.0.1/24 dev emuc
@@ -123,7 +129,9 @@ public final class EmulatedServers implements AutoCloseable {
             launch(server, script, directory.toString(), Integer.toString(number(server)));
         }
         for (var server : servers) {
-            await(server + " to boot", () -> run(server, "echo up").equals("up"));
+            await(
+                    server + " to boot",
+                    () -> isAliveOrThrow(server) && run(server, "echo up").equals("up"));
             run(
                     server,
                     """
@@ -141,10 +149,37 @@ public final class EmulatedServers implements AutoCloseable {
         servers.forEach(this::awaitUp);
     }
 
+    private boolean isAliveOrThrow(String server) {
+        if (Objects.requireNonNull(processes.get(server)).isAlive()) {
+            return true;
+        }
+        try {
+            var lines =
+                    new String(
+                                    Files.readAllBytes(directory.resolve(server + ".log")),
+                                    StandardCharsets.UTF_8)
+                            .lines()
+                            .toList();
+            throw new LabException(
+                    "%s has exited:%n%s"
+                            .formatted(
+                                    server,
+                                    String.join(
+                                            "\n",
+                                            lines.subList(
+                                                    Math.max(0, lines.size() - 40),
+                                                    lines.size()))));
+        } catch (IOException e) {
+            throw new LabException(server + " has exited", e);
+        }
+    }
+
     public void awaitUp(String server) {
         await(
                 server + " to be up",
-                () -> get("servers/" + server).path("state").asText().equals("up"));
+                () ->
+                        isAliveOrThrow(server)
+                                && get("servers/" + server).path("state").asText().equals("up"));
     }
 
     private String nodeCommand(String node) {

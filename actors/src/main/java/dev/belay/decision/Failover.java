@@ -21,6 +21,8 @@ import java.util.Optional;
  *     the VM is no longer meant to run.
  * @param byHealthCheck whether a failed health check caused it, so that it counts toward {@code
  *     maxRestarts}
+ * @param awaitsGuest whether the VM ran again at {@code endedAt}, but its guest has not passed its
+ *     health check since. Once it does, that becomes the end.
  */
 public record Failover(
         int number,
@@ -30,7 +32,8 @@ public record Failover(
         Instant startedAt,
         Optional<Instant> endedAt,
         List<Step> steps,
-        @Since(5) boolean byHealthCheck) {
+        @Since(5) boolean byHealthCheck,
+        @Since(5) boolean awaitsGuest) {
     public static final int PLANNED = 0;
 
     /**
@@ -72,12 +75,10 @@ public record Failover(
                 .orElse(startedAt);
     }
 
-    /**
-     * Returns the time from the first symptom until the VM ran again, or empty if the VM has not
-     * run again.
-     */
+    /** Returns the time from the first symptom until the guest was back, or empty if it is not. */
     public Optional<Duration> duration() {
-        return endedAt.map(end -> Duration.between(firstSymptomAt(), end));
+        return endedAt.filter(_ -> !awaitsGuest)
+                .map(end -> Duration.between(firstSymptomAt(), end));
     }
 
     public boolean isPlanned() {
@@ -106,5 +107,29 @@ public record Failover(
                 Optional.of(at),
                 steps,
                 byHealthCheck);
+    }
+
+    public Failover(
+            int number,
+            String cause,
+            ServerName from,
+            Optional<ServerName> to,
+            Instant startedAt,
+            Optional<Instant> endedAt,
+            List<Step> steps,
+            boolean byHealthCheck) {
+        this(number, cause, from, to, startedAt, endedAt, steps, byHealthCheck, false);
+    }
+
+    public Failover awaitingGuest() {
+        return new Failover(
+                number, cause, from, to, startedAt, endedAt, steps, byHealthCheck, true);
+    }
+
+    public Failover withGuestPassed(Instant at) {
+        var server = to.orElse(from);
+        return withAddedSteps(
+                        List.of(new Step(at, server.value(), "guest passed its health check", -1)))
+                .completedOn(server, at);
     }
 }

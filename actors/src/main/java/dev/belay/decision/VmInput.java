@@ -249,6 +249,9 @@ public sealed interface VmInput {
         }
     }
 
+    /** The guest has passed its health check, or has begun to boot again. */
+    record GuestCheckSeen(ReplicaId replicaId, boolean hasPassed) implements VmInput {}
+
     /** A disk failed; the replica is paused and the guest has not seen the error. */
     record DiskFailed(
             @WireName("right") ReplicaId replicaId, String disk, @WireName("why") String reason)

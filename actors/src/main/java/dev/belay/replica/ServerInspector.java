@@ -5,6 +5,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.StartReport;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /** Provides access to this server's capabilities, disks, guest consoles and resource usage. */
 public interface ServerInspector {
@@ -148,7 +150,8 @@ public interface ServerInspector {
      * @param spec the VM's current specification, whose check can change while the guest runs
      * @param isExcused whether the cluster's state would explain a failed probe
      */
-    void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused);
+    void probeGuestHealth(
+            VmSpec spec, BooleanSupplier isExcused, Consumer<VmInput.GuestCheckSeen> onResult);
 
     /** Lists the bridges that VMs can be attached to. */
     CompletionStage<List<String>> bridges();

@@ -123,6 +123,7 @@ public final class ServerEntity
     private final ServerName name;
     private final ServerEntityEnvironment environment;
     private Incarnation currentIncarnation = Incarnation.NONE;
+    private boolean isFenced;
     private Optional<FenceAgentCall> fenceAgentCall = Optional.empty();
     private Optional<LossReport> lastLossReport = Optional.empty();
 
@@ -167,6 +168,7 @@ public final class ServerEntity
      */
     @Override
     protected void onPersisted(ServerState state) {
+        isFenced = state instanceof ServerState.Fenced;
         currentIncarnation =
                 state instanceof ServerState.Registered registered
                         ? registered.server().incarnation()
@@ -311,7 +313,8 @@ public final class ServerEntity
 
     private ServerInput.FencingMode fencingMode(ServerFailureDetector.ServerLost loss) {
         boolean silentTooLong =
-                environment.fenceAgent().isConfiguredFor(name)
+                !isFenced
+                        && environment.fenceAgent().isConfiguredFor(name)
                         && environment
                                 .silenceBeforeFencing()
                                 .filter(timeout -> loss.silentFor().compareTo(timeout) >= 0)
@@ -343,9 +346,9 @@ public final class ServerEntity
      */
     private ServerInput.Request withLocalReachability(ServerInput.Request request) {
         return switch (request) {
-            case ServerInput.ConfirmOff(var incarnation, var responding) ->
+            case ServerInput.ConfirmOff(var incarnation, var responding, var sawUnfenced) ->
                     new ServerInput.ConfirmOff(
-                            incarnation, responding || environment.isReachable(name));
+                            incarnation, responding || environment.isReachable(name), sawUnfenced);
             case ServerInput.EndQuarantine endQuarantine -> endQuarantine;
             case ServerInput.MaintenanceRequest maintenance -> maintenance;
         };

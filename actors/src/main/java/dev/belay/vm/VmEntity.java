@@ -191,7 +191,8 @@ public final class VmEntity
                         environment.self().value(),
                         view,
                         unreportedFailoverSteps,
-                        environment.supports(ClusterFeature.MIRROR_CONVERSION));
+                        environment.supports(ClusterFeature.MIRROR_CONVERSION),
+                        environment.supports(ClusterFeature.PASSED_CHECKS));
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
             lastNoOpTick =

@@ -3,6 +3,8 @@ package dev.belay.backup;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Mappers;
 import dev.belay.model.OffsiteRepository;
+import dev.belay.os.Await;
+import dev.belay.os.BackgroundPriority;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import java.io.IOException;
@@ -31,6 +33,8 @@ public final class Restic {
     static final String LINEAGE_TAG = "lineage=";
     static final String SEQUENCE_TAG = "sequence=";
     private static final String UNKNOWN = "unknown";
+    private static final Duration LOCK_TIMEOUT = Duration.ofHours(6);
+    private static final long LOCK_RETRY_MILLIS = 10_000;
 
     /** restic itself would retry an unreachable repository for 15 minutes. */
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
@@ -214,6 +218,16 @@ public final class Restic {
 
     private void run(Tool tool) throws IOException {
         var result = tool.run(_ -> onActivity.run());
+        var deadline = TimeMark.after(LOCK_TIMEOUT);
+        // A check holds its lock throughout, and restic 0.14 cannot wait for that.
+        while (!result.isSuccess()
+                && result.output().contains("is already locked")
+                && !deadline.hasPassed()
+                && Await.sleepMillis(LOCK_RETRY_MILLIS)) {
+            onActivity.run();
+            var _ = runBriefly("unlock");
+            result = tool.run(_ -> onActivity.run());
+        }
         if (!result.isSuccess()) {
             throw new IOException("restic failed: " + errorOf(result));
         }
@@ -235,14 +249,11 @@ public final class Restic {
 
     private Tool command(Path directory, List<String> arguments) {
         return Tool.of(
-                        Stream.concat(
-                                        Stream.of(
-                                                "env",
-                                                "-C",
-                                                directory.toString(),
-                                                "nice",
-                                                "restic"),
-                                        arguments.stream())
+                        Stream.of(
+                                        BackgroundPriority.PREFIX,
+                                        List.of("env", "-C", directory.toString(), "restic"),
+                                        arguments)
+                                .flatMap(List::stream)
                                 .toList())
                 .withEnvironment(environment);
     }

@@ -4,7 +4,7 @@ import dev.belay.config.NodeStartupException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
+import java.net.Socket;
 
 /** Checks that the node can bind a port, and turns a failure into an error that suggests a fix. */
 final class BindCheck {
@@ -21,7 +21,9 @@ final class BindCheck {
         } catch (IllegalArgumentException _) {
             return;
         }
-        try (var socket = new ServerSocket()) {
+        // It must not listen: a child process may inherit it for a moment, and block the real bind.
+        try (var socket = new Socket()) {
+            socket.setReuseAddress(true);
             socket.bind(new InetSocketAddress(ip, port));
         } catch (IOException e) {
             throw bindFailure(address, port, settingKey, e);

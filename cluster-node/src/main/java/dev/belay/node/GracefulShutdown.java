@@ -3,6 +3,7 @@ package dev.belay.node;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -347,7 +348,15 @@ final class GracefulShutdown {
                 && server.maintenance().isEmpty()) {
             writeMarker();
         }
-        return tryRequest(new ServerInput.BeginMaintenance(allowRestart));
+        var bootId = ServerState.asLive(serverState()).map(live -> live.server().bootId());
+        if (bootId.isEmpty()) {
+            return false;
+        }
+        return tryRequest(
+                new ServerInput.BeginMaintenance(
+                        allowRestart,
+                        bootId.filter(
+                                _ -> wiring.supports(ClusterFeature.GUARDED_SERVER_REQUESTS))));
     }
 
     private void awaitRunningMigrations(BooleanSupplier isEvacuationDoneOrStuck) {

@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
+import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
@@ -9,6 +10,7 @@ import dev.belay.tunnel.SystemTools;
 import dev.belay.tunnel.Tunnel;
 import dev.belay.tunnel.TunnelAddressCheck;
 import dev.belay.tunnel.TunnelFirewall;
+import dev.belay.tunnel.TunnelKey;
 import dev.belay.tunnel.TunnelPeer;
 import dev.belay.tunnel.TunnelPlan;
 import dev.belay.tunnel.WireGuard;
@@ -109,6 +111,23 @@ public final class LocalTunnel {
     public static boolean isInUse(NodeSettings settings) throws IOException {
         var plan = TunnelPlan.read(peersFile(settings));
         return plan.portsClosed() || !plan.peers().isEmpty();
+    }
+
+    /**
+     * Returns a proof of the statement that no third party can forge, or empty if the peer has no
+     * key.
+     */
+    public static Optional<String> proofFor(
+            NodeSettings settings, ServerName peer, String statement) throws IOException {
+        var known =
+                TunnelPlan.read(peersFile(settings)).peers().stream()
+                        .filter(each -> each.name().equals(peer.value()))
+                        .findFirst();
+        return known.isEmpty()
+                ? Optional.empty()
+                : Optional.of(
+                        TunnelKey.loadOrCreate(peersFile(settings).resolveSibling("key"))
+                                .proofFor(known.get().key(), statement));
     }
 
     private static Path peersFile(NodeSettings settings) {

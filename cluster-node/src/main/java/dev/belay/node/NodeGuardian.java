@@ -13,6 +13,7 @@ import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
+import dev.belay.feature.drill.DrillMarker;
 import dev.belay.model.Incarnation;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalExtension;
@@ -125,8 +126,11 @@ final class NodeGuardian {
                 spawnUplinkFailover(context, settings, wiring, services.uplinks());
                 context.spawn(
                         DrillActor.create(
-                                new KernelIsolation(
-                                        () -> otherNodeAddresses(settings.nodeDirectory()))),
+                                new DrillMarker(settings.runDir())
+                                        .marking(
+                                                new KernelIsolation(() ->
+                                                        otherNodeAddresses(
+                                                                settings.nodeDirectory())))),
                         DrillActor.ACTOR_NAME);
             });
             var system = context.getSystem();

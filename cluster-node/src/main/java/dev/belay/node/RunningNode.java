@@ -21,6 +21,7 @@ import dev.belay.cluster.liveness.PeerClockMonitor;
 import dev.belay.cluster.liveness.RunningReplicaCheck;
 import dev.belay.cluster.liveness.VoterShutdownDelay;
 import dev.belay.cluster.version.BuildVersion;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
 import dev.belay.config.NodeStartupException;
@@ -39,6 +40,7 @@ import dev.belay.link.LocalLinks;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.node.NodeGuardian.ServerServices;
 import dev.belay.os.Await;
@@ -53,6 +55,7 @@ import dev.belay.persistence.raft.RaftJournal;
 import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.voter.JournalSettings.BootstrapMode;
 import dev.belay.qemu.host.KvmCheck;
+import dev.belay.qemu.storage.ClusterIdFile;
 import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.ServerInspector;
@@ -70,6 +73,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.CoordinatedShutdown;
@@ -137,6 +141,7 @@ public final class RunningNode {
         ProcessPriority.raise();
         DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
         DataDirectory.requireCurrentMembers(settings);
+        formerNodeCheck(settings, _ -> true).stopIfGivenUp();
         var links = new LocalLinks(settings, LocalTunnel::runCommand);
         links.start();
         // Encryption must be set up before anything is sent to other nodes.
@@ -207,6 +212,11 @@ public final class RunningNode {
             logHypervisorProblemsAsync(services.hypervisor().inspector());
         });
         return node;
+    }
+
+    private static FormerNodeCheck formerNodeCheck(
+            NodeSettings settings, Predicate<ServerName> isSilent) {
+        return new FormerNodeCheck(settings, isSilent, () -> ProcessExit.halt(EXIT_CANNOT_REJOIN));
     }
 
     private static void recordClusterVersion(NodeSettings settings, int version) {
@@ -519,6 +529,10 @@ public final class RunningNode {
                         beacons),
                 joiner,
                 journal);
+        // Until it has joined, this node starts no VM and calls no fence agent.
+        var formerNodeCheck = formerNodeCheck(settings, node -> !beacons.isAlive(node));
+        formerNodeCheck.askSilentServers();
+        taskStarter.accept(formerNodeCheck.task());
         joiner.start();
         startup.start(joiner::isMember);
         var actors = actorsStarted.join();
@@ -544,6 +558,20 @@ public final class RunningNode {
                                 "start VM coordinators",
                                 activator::activateEntities)
                         .pausedWhile(startup::isCatchingUp));
+        var clusterIdFile = new ClusterIdFile(settings.runDir());
+        taskStarter.accept(
+                new PeriodicTask(
+                        "cluster-id",
+                        "save the cluster's ID",
+                        () ->
+                                model.backupHistory()
+                                        .clusterId()
+                                        .filter(_ ->
+                                                serverServices.isPresent()
+                                                        && ClusterFeature.CLUSTER_WRITERS
+                                                                .isAvailableAt(
+                                                                        journal.clusterVersion()))
+                                        .ifPresent(clusterIdFile::write)));
         var shutdownDelay =
                 new VoterShutdownDelay(
                         settings.nodeDirectory(),

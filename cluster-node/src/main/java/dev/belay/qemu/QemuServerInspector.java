@@ -5,6 +5,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.StartReport;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -57,6 +58,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -442,8 +444,9 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     @Override
-    public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) {
+    public void probeGuestHealth(
+            VmSpec spec, BooleanSupplier isExcused, Consumer<VmInput.GuestCheckSeen> onResult) {
         findActiveReplica(spec.name())
-                .ifPresent(replica -> replica.health().probeAsync(spec, isExcused));
+                .ifPresent(replica -> replica.health().probeAsync(spec, isExcused, onResult));
     }
 }

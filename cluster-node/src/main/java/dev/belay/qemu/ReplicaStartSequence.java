@@ -319,7 +319,7 @@ final class ReplicaStartSequence {
             new LockstepRepairs(settings).enableIfProven(LockstepRepair.PAGES, replica);
         }
         if (replica.spec().tpmDiskIndex().isPresent()) {
-            new LockstepRepairs(settings).enableIfProven(LockstepRepair.FLASH, replica);
+            new LockstepRepairs(settings).enableIfProven(LockstepRepair.TPM, replica);
         }
         UnflushedOverlays.disableFlushes(replica.files());
         var qmp =
@@ -653,7 +653,8 @@ final class ReplicaStartSequence {
         return qmp;
     }
 
-    private QmpClient launchQemu(List<String> command) throws IOException {
+    private QmpClient launchQemu(List<String> arguments) throws IOException {
+        var command = QemuCommand.withPortableOffloads(arguments);
         CloudInitSeedIso.writeIfConfigured(replica);
         log.info("{} is starting with command line {}", replica.replicaId(), command);
         if (replica.spec().tpmDiskIndex().isPresent()) {

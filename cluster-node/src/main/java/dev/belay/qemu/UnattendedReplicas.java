@@ -69,6 +69,14 @@ public record UnattendedReplicas(Path runDir) {
         }
     }
 
+    /** Kills every guest at once, because it may be running elsewhere too. */
+    public void killAll() {
+        ReplicaFiles.listAll(runDir).stream()
+                .flatMap(files -> ReplicaReattacher.readManifest(files).stream())
+                .flatMap(UnattendedReplicas::programs)
+                .forEach(program -> ReplicaCleaner.killAll(Set.of(program)));
+    }
+
     private static void stop(ReplicaFiles files, Manifest manifest) {
         if (manifest.qemu().filter(qemu -> qemu.program().isAlive()).isPresent()) {
             shutDownGuest(files, Duration.ofSeconds(manifest.spec().shutdown().seconds()));

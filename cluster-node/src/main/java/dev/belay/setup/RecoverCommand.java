@@ -4,6 +4,7 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
+import dev.belay.config.RecoveryNotices;
 import dev.belay.config.SavedMembers;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.vm.state.Vm;
@@ -130,6 +131,14 @@ public final class RecoverCommand implements Callable<Integer> {
             check.requireSilence(lostNodes);
         }
         node.requireThisRelease();
+        for (var lost : lostNodes) {
+            var statement = RecoveryNotices.statement(self.name(), lost.name());
+            new RecoveryNotices(settings.dataDir())
+                    .add(
+                            lost.name(),
+                            statement,
+                            LocalTunnel.proofFor(settings, lost.name(), statement));
+        }
         new SavedMembers(
                         self.name(),
                         false,
@@ -168,7 +177,7 @@ public final class RecoverCommand implements Callable<Integer> {
         options.print(
                 """
                 %1$s will become the only node. These nodes are given up for good: %2$s.
-                If they are only cut off, or return with their data, VMs can run twice.
+                While they run without reaching %1$s, VMs can run twice.
 
                 The last change that %1$s knows of was at %3$s. If the others continued without it, their later changes are lost: disk writes, new VMs, and revoked passwords or tokens.
 

@@ -15,8 +15,11 @@ import java.security.spec.NamedParameterSpec;
 import java.security.spec.XECPrivateKeySpec;
 import java.security.spec.XECPublicKeySpec;
 import java.util.Base64;
+import java.util.HexFormat;
 import java.util.regex.Pattern;
 import javax.crypto.KeyAgreement;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 
 /**
  * A node's X25519 key pair for WireGuard. The private key never leaves the node and never appears
@@ -79,15 +82,34 @@ public final class TunnelKey {
 
     /** Returns the Base64-encoded public key. */
     public String publicKey() {
+        return Base64.getEncoder().encodeToString(agree(BASE_POINT));
+    }
+
+    /** Returns a value that only this key's owner and the peer can compute. */
+    public String proofFor(String peerKey, String statement) {
+        var point = Base64.getDecoder().decode(peerKey);
+        var bigEndian = new byte[KEY_BYTES];
+        for (int i = 0; i < KEY_BYTES; i++) {
+            bigEndian[i] = point[KEY_BYTES - 1 - i];
+        }
+        try {
+            var mac = Mac.getInstance("HmacSHA256");
+            mac.init(new SecretKeySpec(agree(new BigInteger(1, bigEndian)), "HmacSHA256"));
+            return HexFormat.of().formatHex(mac.doFinal(statement.getBytes(UTF_8)));
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("this Java runtime does not support HMAC", e);
+        }
+    }
+
+    private byte[] agree(BigInteger point) {
         try {
             var curve = NamedParameterSpec.X25519;
             var keyFactory = KeyFactory.getInstance("X25519");
             var agreement = KeyAgreement.getInstance("X25519");
             agreement.init(
                     keyFactory.generatePrivate(new XECPrivateKeySpec(curve, privateKeyBytes)));
-            agreement.doPhase(
-                    keyFactory.generatePublic(new XECPublicKeySpec(curve, BASE_POINT)), true);
-            return Base64.getEncoder().encodeToString(agreement.generateSecret());
+            agreement.doPhase(keyFactory.generatePublic(new XECPublicKeySpec(curve, point)), true);
+            return agreement.generateSecret();
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("this Java runtime does not support X25519", e);
         }

@@ -1,8 +1,8 @@
 // The activity log: one sentence for each operation, with its user and result.
 import { loaded } from './background.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { given } from './orders.js';
-import { explain } from './remedies.js';
 import { redraw } from './ui.js';
 import { time } from './words.js';
 

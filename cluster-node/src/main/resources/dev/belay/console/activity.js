@@ -1,8 +1,8 @@
 // The page with the running tasks, the activity log and the internal events.
 import { activityLog } from './activity-log.js';
 import { loaded } from './background.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
-import { headline } from './overview.js';
 import { isRunning, progress, taskItem } from './tasks.js';
 import { item, items, redraw } from './ui.js';
 import { plural, time } from './words.js';

@@ -4,6 +4,8 @@ import * as admin from './admin.js';
 import { forget } from './background.js';
 import * as backups from './backups-page.js';
 import { close, cluster, follow, look, open } from './cluster.js';
+import { explain, useRemedies } from './explain.js';
+import { headline } from './headline.js';
 import * as importing from './import.js';
 import { html, nothing, render } from './lit-html.js';
 import { completeMove, fragmentWithLogin, prepareMove } from './login-move.js';
@@ -12,7 +14,7 @@ import * as nodes from './nodes.js';
 import { completeOidcLogin, forgetOidcFailure, providerButtons } from './oidc.js';
 import { dialog } from './orders.js';
 import * as overview from './overview.js';
-import { explain } from './remedies.js';
+import { remedyFor } from './remedies.js';
 import * as screen from './screen.js';
 import * as server from './server.js';
 import { sidebar } from './sidebar.js';
@@ -24,6 +26,8 @@ import * as vms from './vm-table.js';
 import * as vm from './vm.js';
 import * as whatIf from './what-if.js';
 import { time } from './words.js';
+
+useRemedies(remedyFor);
 
 const pages = { '': overview, activity, admin, backups, import: importing, new: newVm, nodes, storage, vm, vms, screen, server, terminal, 'what-if': whatIf };
 
@@ -86,15 +90,15 @@ function old(known) {
 
 function refused({ status, type, detail, hint, accounts, refusal }) {
   if (type?.endsWith(':totp-required')) {
-    return html`${overview.headline('quiet', '?', 'Two-factor login is required', 'Set it up to continue.')}
+    return html`${headline('quiet', '?', 'Two-factor login is required', 'Set it up to continue.')}
       <p class="actions">${setUpButton()} <button @click=${logout}>Log out</button></p>`;
   }
   if (status !== 401) {
-    return html`${overview.headline('bad', '✕', 'Request failed', explain(detail))}<p>${explain(hint)}</p>`;
+    return html`${headline('bad', '✕', 'Request failed', explain(detail))}<p>${explain(hint)}</p>`;
   }
-  const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint.replace(/(:| An admin can look up user names:) belay .*/, '.').replace('..', '.')}</p>` : nothing;
+  const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${explain(refusal.hint.replace(/(:| An admin can look up user names:) belay .*/, '.').replace('..', '.'))}</p>` : nothing;
   return accounts
-    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your username and password. For a company account, add the directory, as in dora@example.org.')}
+    ? html`${headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your username and password. For a company account, add the directory, as in dora@example.org.')}
       <form class="token" @submit=${login}>
         ${isFirstTime
           ? html`<label>Invitation code <input name="invitation" autocomplete="off" required></label>`
@@ -107,7 +111,7 @@ function refused({ status, type, detail, hint, accounts, refusal }) {
       ${wrong}
       <p><button @click=${otherForm}>${isFirstTime ? 'Back to login' : 'Use an invitation code'}</button></p>
       ${isFirstTime ? nothing : providerButtons()}`
-    : html`${overview.headline('quiet', '?', 'Log in', 'Enter the shared token of this cluster.')}
+    : html`${headline('quiet', '?', 'Log in', 'Enter the shared token of this cluster.')}
       <form class="token" @submit=${login}>
         <label>Token <input name="token" type="password" autocomplete="current-password" required></label>
         <button>Log in</button>

@@ -1,8 +1,8 @@
 // The sections of the backups page that show jobs, their targets, and the VMs without a backup.
 import { send } from './cluster.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { button, given, plain, warnings } from './orders.js';
-import { explain } from './remedies.js';
 import { item, items, operatesAllVms } from './ui.js';
 import { plural, time } from './words.js';
 /** @import { Input, Values } from './orders.js' */

@@ -2,10 +2,10 @@
 import { loaded } from './background.js';
 import { jobSections } from './backup-jobs.js';
 import { backupItem, reference, removeSchedule, schedule } from './backups.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { item, items, operatesAllVms } from './ui.js';
 import { time } from './words.js';

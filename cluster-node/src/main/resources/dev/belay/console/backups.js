@@ -1,9 +1,9 @@
 // A VM's snapshots, backups and backup schedule.
 import { latest, loaded } from './background.js';
 import { get, send } from './cluster.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { button, given } from './orders.js';
-import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { item, items, mayOrder, operatesAllVms } from './ui.js';
 import { bytes, time } from './words.js';

@@ -1,10 +1,10 @@
 // Actions on the selected VMs. Each VM gets its own request and its own result.
 import { latest } from './background.js';
 import { get, send } from './cluster.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { menu } from './menu.js';
 import { button, given } from './orders.js';
-import { explain } from './remedies.js';
 import { item, items, operatesAllVms, redraw } from './ui.js';
 import { levelInput, power, targetInput, update } from './vm-actions.js';
 import { plural } from './words.js';

@@ -1,10 +1,10 @@
 // The page that imports VMs of other hypervisors.
 import { send } from './cluster.js';
 import { bridgeNames } from './devices.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { given } from './orders.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { onServer, redraw, refusal } from './ui.js';
 /** @import { Page, Problem, Task } from './types.js' */

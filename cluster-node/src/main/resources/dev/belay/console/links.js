@@ -1,8 +1,8 @@
 // The redundant cluster links, on the administration page.
 import { loaded } from './background.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
-import { explain } from './remedies.js';
 import { item, items } from './ui.js';
 
 /**

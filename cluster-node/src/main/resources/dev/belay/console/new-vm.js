@@ -2,15 +2,19 @@
 // in the text, or keeps it as a file.
 import { send } from './cluster.js';
 import { bridgeNames, imageNames } from './devices.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
+import { CHECK_TYPES } from './health-check.js';
 import { html, nothing } from './lit-html.js';
 import { plain } from './orders.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
 import { capacityOverride, operatesAllVms, overridesCapacity, redraw, split } from './ui.js';
 import { levels } from './words.js';
 
-const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', system: 'linux', firmware: 'bios', bridge: null, vlan: '', agent: 'yes', sshKey: '', address: '', gateway: '', dns: '' };
-const EMPTY_DISK = '20G';
+const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', system: 'linux', firmware: 'bios', bridge: null, vlan: '', agent: 'yes', check: '', drivers: '', timeZone: '', sshKey: '', address: '', gateway: '', dns: '' };
+const WINDOWS = { memory: '4G', cpus: '2', firmware: 'uefi-secure', timeZone: Intl.DateTimeFormat().resolvedOptions().timeZone };
+const emptyDisk = (system) => (system === 'windows' ? '80G' : '20G');
+/** The API would take a bare number for MiB. */
+const diskSize = (size) => (/^[\d.]+$/.test(size.trim()) ? `${size.trim()}G` : size);
 /** The last choice of a list, which turns it into a text field. No image or bridge has this name. */
 const OTHER = '/';
 
@@ -27,6 +31,9 @@ const PLACES = {
   'nics[0].bridge': 'bridge',
   'nics[0].vlan': 'vlan',
   firmware: 'firmware',
+  timeZone: 'timeZone',
+  healthCheck: 'check',
+  'healthCheck.type': 'check',
   'cloudInit.sshKeys[0]': 'sshKey',
   'cloudInit.address': 'address',
   'cloudInit.gateway': 'gateway',
@@ -67,13 +74,15 @@ function cloudInit({ sshKey, address, gateway, dns }) {
   return lines.length ? ['cloudInit:', ...lines.map((line) => `  ${line}`)] : [];
 }
 
-function specification({ name, memory, cpus, level, image, size, medium, system, firmware, bridge, vlan, agent, ...firstBoot }) {
+function specification({ name, memory, cpus, level, image, size, medium, system, firmware, bridge, vlan, agent, check, drivers, timeZone, ...firstBoot }) {
   // The Windows installer has no VirtIO drivers.
-  const [bus, model] = system === 'windows' ? ['sata', 'e1000e'] : ['', ''];
+  const [bus, model] = system === 'windows' && !drivers.trim() ? ['sata', 'e1000e'] : ['', ''];
+  const cdroms = Object.entries({ install: medium, drivers }).filter(([, iso]) => iso.trim());
   return [
-    ...fields({ name, memoryMiB: memory, cpus, level, system, firmware, guestAgent: agent }),
-    'disks:', entry({ name: 'root', kind: 'mirrored', image, sizeMiB: size || (image ? '' : EMPTY_DISK), bus }),
-    ...(medium.trim() ? ['cdroms:', entry({ name: 'install', image: medium })] : []),
+    ...fields({ name, memoryMiB: memory, cpus, level, system, firmware, timeZone, guestAgent: agent }),
+    ...(check ? [`healthCheck: {type: ${check}}`] : []),
+    'disks:', entry({ name: 'root', kind: 'mirrored', image, sizeMiB: diskSize(size) || (image ? '' : emptyDisk(system)), bus }),
+    ...(cdroms.length ? ['cdroms:', ...cdroms.map(([drive, iso]) => entry({ name: drive, image: iso }))] : []),
     ...(bridge.trim() ? ['nics:', entry({ bridge, vlan, model })] : []),
     ...cloudInit(firstBoot),
     '',
@@ -102,8 +111,17 @@ function type({ target }) {
   const isOther = target.localName === 'select' && target.value === OTHER;
   if (isOther) typed.add(target.name);
   form = { ...form, [target.name]: isOther ? '' : target.value };
-  if (form.system === 'windows' && target.name === 'system') form.firmware = 'uefi-secure';
+  if (target.name === 'system') useDefaultsOfSystem();
   redraw();
+}
+
+/** Leaves alone what the user has changed. */
+function useDefaultsOfSystem() {
+  const isWindows = form.system === 'windows';
+  const [old, wanted] = isWindows ? [USUAL, WINDOWS] : [WINDOWS, USUAL];
+  for (const field of Object.keys(WINDOWS)) if (form[field] === old[field]) form[field] = wanted[field];
+  form.drivers = isWindows ? imageNames(true).find((iso) => /virtio-win/.test(iso)) ?? '' : '';
+  if (!isWindows) form.timeZone = '';
 }
 
 function write({ target }) {
@@ -170,11 +188,14 @@ export function view({ me }) {
         ${select('system', 'Operating system', [['linux', 'Linux or other'], ['windows', 'Windows']])}
         ${select('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI'], ['uefi-secure', 'UEFI with Secure Boot']])}
         ${list('medium', 'Installation ISO', imageNames(true), 'ISO file on the servers…')}
+        ${form.system === 'windows' ? html`${list('drivers', 'VirtIO driver ISO (without it, Windows gets slower SATA and e1000e devices)', imageNames(true), 'ISO file on the servers…')}
+          ${input('timeZone', 'Time zone of the guest', 'UTC')}` : nothing}
         ${list('image', 'Disk image', imageNames(false), 'Image file on the servers…')}
-        ${input('size', 'Disk size', form.image ? 'same as the image' : EMPTY_DISK)}
+        ${input('size', 'Disk size (GiB, or with a unit)', form.image ? 'same as the image' : emptyDisk(form.system))}
         ${list('bridge', 'Network bridge', bridgeNames(), 'Another bridge…')}
         ${input('vlan', 'VLAN', 'none')}
         ${select('agent', 'Guest agent', [['yes', 'On: consistent backups, and addresses in the list'], ['no', 'Off']])}
+        ${select('check', 'Health check', CHECK_TYPES.filter(([kind]) => kind !== 'tcp'))}
       </div>
       <div>
         <fieldset><legend>cloud-init, for a cloud image</legend>

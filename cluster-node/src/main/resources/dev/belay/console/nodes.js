@@ -1,8 +1,8 @@
 // The page with all nodes, the quorum and the versions.
 import { latest } from './background.js';
 import { clusterOrders } from './cluster-actions.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
-import { headline } from './overview.js';
 import { operatesAllVms } from './ui.js';
 import { buttonFor } from './vm-actions.js';
 import { bytes, gib, isLost, plural, time } from './words.js';
@@ -37,7 +37,8 @@ export function view(/** @type {Page & {disarm: {disarmed: boolean, until: strin
     ${versions?.next ? html`<p class="concern quiet">An update is in progress. ${versions.due ? `It becomes final at ${time(versions.due)}.` : 'It becomes final once all nodes are up and updated.'}</p>` : nothing}
     <p class="actions">${isAdmin ? buttonFor(clusterOrders.addServer()) : nothing}
       ${operatesAllVms(me) ? buttonFor(disarm.disarmed ? clusterOrders.arm() : clusterOrders.disarm()) : nothing}
-      ${isAdmin && versions?.due ? buttonFor(clusterOrders.finishUpdate()) : nothing}</p>
+      ${isAdmin && versions?.due ? buttonFor(clusterOrders.finishUpdate()) : nothing}
+      ${isAdmin ? buttonFor(clusterOrders.shutDown()) : nothing}</p>
     <div class="sheet" role="region" aria-label="Node list" tabindex="0"><table id="nodes">
       <thead><tr>${['Name', 'Role', 'State', 'Quorum', 'Version'].map((label) => html`<th scope="col">${label}</th>`)}
         ${['VMs', 'CPU', 'Memory reserved', 'Disk free'].map((label) => html`<th scope="col" class="number">${label}</th>`)}</tr></thead>

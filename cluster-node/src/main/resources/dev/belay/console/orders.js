@@ -1,8 +1,8 @@
 // The dialog that confirms an action and collects its inputs. The page then shows the outcome as the node reports it.
 import { refresh } from './background.js';
 import { send } from './cluster.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
-import { explain } from './remedies.js';
 import { capacityOverride, overridesCapacity, redraw, refusal } from './ui.js';
 /** @import { Problem, Session } from './types.js' */
 

@@ -1,16 +1,9 @@
-import { cluster } from './cluster.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { map } from './map.js';
 import { quorum, releases } from './nodes.js';
-import { explain } from './remedies.js';
 import { seconds, time } from './words.js';
-
-/** The sentence that each page begins with. */
-export const headline = (tone, sign, title, text) => html`<div class="headline ${cluster.isHeard ? tone : 'quiet'}">
-  <span class="sign" aria-hidden="true">${cluster.isHeard ? sign : '?'}</span>
-  <h1 tabindex="-1">${cluster.isHeard ? '' : 'Last known: '}${title}</h1>
-  <p class="soft">${text}</p>
-</div>`;
 
 export const needs = () => ({});
 
@@ -56,12 +49,16 @@ const names = (what, vms) => (vms.length ? html`<p>${what}:
   ${vms.slice(0, MOST_NAMES).map((vm, i) => html`${i ? ', ' : ''}<a href="#/vm/${vm}">${vm}</a>`)}${vms.length > MOST_NAMES ? ` and ${vms.length - MOST_NAMES} more` : ''}</p>` : nothing);
 
 /** A VM's way from one server to another, in a few words. */
-export const way = ({ from, to, totalMs, planned }) =>
-  totalMs === null ? `${planned ? 'migrating' : 'failing over'} from ${from}`
+export const way = ({ from, to, totalMs, planned, guest }) =>
+  guest ? `restarted on ${to}`
+  : totalMs === null ? `${planned ? 'migrating' : 'failing over'} from ${from}`
   : from === to ? `recovered on ${to}`
   : `${planned ? 'migrated' : 'failed over'} from ${from} to ${to}`;
+
+/** Why a failover has no total time. */
+export const unfinished = ({ guest }) => ({ BOOTING: 'guest is booting', FAILING: 'guest did not pass its health check', UNKNOWN: 'guest was not seen to pass its health check' })[guest] ?? 'in progress';
 
 const passage = (it) => html`<li>
   <time datetime=${it.startedAt}>${time(it.startedAt)}</time>
   <span><a href="#/vm/${it.vm}">${it.vm}</a> ${way(it)}</span>
-  <span class="soft">${it.totalMs === null ? 'in progress' : seconds(it.totalMs)}</span></li>`;
+  <span class="soft">${it.guest || it.totalMs === null ? unfinished(it) : seconds(it.totalMs)}</span></li>`;

@@ -1,11 +1,10 @@
-// The API words its remedies for the command line. This turns each command into a button or a link, and drops the routes.
+// The API words its remedies for the command line. This turns each command into a button or a link.
 // RemediesTest checks that every command in a message has an entry here.
 import { clusterOrders, serverOrders } from './cluster-actions.js';
 import { cluster } from './cluster.js';
 import { html } from './lit-html.js';
 import { mayOrder } from './ui.js';
 import { buttonFor, confirmData, discardPending, power, startFromCopy, verify } from './vm-actions.js';
-import { time } from './words.js';
 /** @import { Order } from './orders.js' */
 /** @import { Overview } from './types.js' */
 
@@ -69,6 +68,8 @@ const REMEDIES = {
   'token': page('API tokens', 'admin'),
   'update --finish': onCluster('finishUpdate'),
   'user': page('Users', 'admin'),
+  // Only root on a server can create the first user.
+  'user add': () => cluster.answers?.me.end && link('Users', 'admin'),
   'vm backup': page('Backups', 'backups'),
   'vm backups': (name) => link('Backups', name ? `vm/${name}/backups` : 'backups'),
   'vm change': (name, options) => (options.includes('--discard-pending') ? onVm(discardPending, name)
@@ -78,7 +79,7 @@ const REMEDIES = {
   'vm delete': vmPage('More, Delete'),
   'vm disks': page('Storage', 'storage'),
   'vm eject': vmPage('Devices', 'devices'),
-  'vm failovers': vmPage('Failovers'),
+  'vm failovers': vmPage('Failover reports'),
   'vm import': page('Import a VM', 'import'),
   'vm insert': vmPage('Devices', 'devices'),
   'vm list': page('Virtual machines', 'vms'),
@@ -101,44 +102,10 @@ const REMEDIES = {
   'what-if': (name) => link('What if', `what-if/${name || cluster.answers?.overview.nodes[0].name}`),
 };
 
-/** The words after a command that show that its sentence goes on. */
-const PROSE = /^(and|or|on|to|if|is|in|for|then|first|instead|lists|looks|shows|can|now|again|once|with|when|that|the|reloads)$/;
-const TIMESTAMP = /\b\d{4}-\d\d-\d\dT[\d:.]+Z\b/g;
-const COMMAND = /(\b[Rr]un:? )?'?\bbelay ((?:[\w<>=/-]|\.(?=\w)| (?=[\w<>/-]))+)'?/;
-
-/** @type {[RegExp, string][]} */
-const WITHOUT_ROUTES = [
-  [/,? or (the 'explanation' field of )?(GET|PUT|POST) \/api\/v1\S*[^\s.]/g, ''],
-  [/ \(command line: [^)]*\)| \(see vm revert --undo\)|: --with-old-disks=\w+/g, ''],
-  [/ with --allow-local| \(ip link add [^)]*\)|, or force the deletion with --force|, or set belay\.http\.token-file/g, ''],
-  [/ with --(force|name)\b/g, ''],
-];
-
-/** A sentence that is only of use in a terminal or a script. */
-const isForScripts = (/** @type {string} */ sentence) => /\b(GET|PUT|POST) (\/|…)|\?\w+=|> <file>/.test(sentence) || (/ --[a-z]/.test(sentence) && !sentence.includes('belay '));
-
-/** Returns a message of the API as it should read in a browser. It stays text. */
-export function explain(/** @type {?string | undefined} */ message) {
-  const text = WITHOUT_ROUTES.reduce((rest, [pattern, replacement]) => rest.replace(pattern, replacement), message ?? '').replace(TIMESTAMP, time);
-  const sentences = text.split(/(?<=\.) (?=[A-Z-])/);
-  return withButtons(sentences.filter((sentence, i) => !isForScripts(sentence) || (i === 0 && !/^(For|List|Specify) /.test(sentence))).join(' '));
-}
-
-/** @returns {unknown[]} */
-function withButtons(/** @type {string} */ text) {
-  const match = text.match(COMMAND);
-  if (!match) return [text];
-  const [whole, verb = '', line] = match;
-  const start = match.index ?? 0;
-  const words = line.split(' ');
-  const end = words.findIndex((word) => PROSE.test(word));
-  const command = (end < 0 ? words : words.slice(0, end)).join(' ');
-  const rest = `${line.slice(command.length)}${text.slice(start + whole.length)}`;
+/** Returns the button or link that does what a command does, or null. */
+export function remedyFor(/** @type {string} */ command) {
   const key = [...Object.keys(REMEDIES), ...SERVER_ONLY].filter((known) => `${command} `.startsWith(`${known} `)).sort((a, b) => b.length - a.length)[0];
-  const remedy = REMEDIES[key]
-    ? [verb.replace(/^Run/, 'Use').replace(/^run/, 'use'), REMEDIES[key](knownName(command.slice(key.length)), command)]
-    : [verb, html`<code>belay ${command}</code>`];
-  return [text.slice(0, start), ...remedy, ...withButtons(rest)];
+  return REMEDIES[key]?.(knownName(command.slice(key.length)), command);
 }
 
 /** Only a name that exists may become part of a request. */

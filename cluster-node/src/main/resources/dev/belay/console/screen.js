@@ -1,10 +1,10 @@
 // What a guest shows, with its keyboard and mouse.
+import { explain } from './explain.js';
 import { Guest, keyboard, run } from './guest.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
-import { headline } from './overview.js';
 import { paste } from './paste.js';
-import { explain } from './remedies.js';
 import { mayOrder } from './ui.js';
 
 export const needs = (name) => ({ vm: `vms/${encodeURIComponent(name)}` });

@@ -1,9 +1,9 @@
 import { serverOrders } from './cluster-actions.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { diskSpace, load } from './load.js';
 import { map } from './map.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
 import { operatesAllVms } from './ui.js';
 import { buttonFor } from './vm-actions.js';
 import { isLost } from './words.js';

@@ -1,11 +1,11 @@
 // The page with images, free disk space and orphaned disks.
 import { loaded } from './background.js';
 import { send } from './cluster.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { diskSpace } from './load.js';
 import { button } from './orders.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
 import { currentTasks } from './tasks.js';
 import { item, items, onServer, operatesAllVms } from './ui.js';
 import { proposal, uploadButton, uploadStatus } from './upload.js';

@@ -1,8 +1,8 @@
 // Long operations and their progress.
 import { refresh } from './background.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
-import { explain } from './remedies.js';
 import { item, mayOrder } from './ui.js';
 import { bytes, time } from './words.js';
 /** @import { Session, Task } from './types.js' */

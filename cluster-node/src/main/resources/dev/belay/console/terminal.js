@@ -1,9 +1,9 @@
 // A guest's serial console: what it wrote last, and a terminal for those who may type there.
 import { get } from './cluster.js';
+import { explain } from './explain.js';
 import { Guest, keyboard, run } from './guest.js';
+import { headline } from './headline.js';
 import { html } from './lit-html.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
 import { mayOrder } from './ui.js';
 
 const AGAIN_MS = 3000;

@@ -1,11 +1,11 @@
 // Where the time of a failover went. Each step has a bar, from the step before it to itself.
 import { html, nothing } from './lit-html.js';
-import { way } from './overview.js';
+import { unfinished, way } from './overview.js';
 import { seconds, time } from './words.js';
 
 /** The first one of a list is open. */
 export const timeline = (failover, place) => html`<details class="failover" ?open=${place === 0}>
-  <summary><b>VM ${way(failover)}</b> <span>${failover.totalMs === null ? 'in progress' : `${seconds(failover.totalMs)} total`}</span>
+  <summary><b>VM ${way(failover)}</b> <span>${failover.guest || failover.totalMs === null ? unfinished(failover) : `${seconds(failover.totalMs)} total`}</span>
     <small>${time(failover.startedAt)}: ${failover.cause}</small></summary>
   <div class="steps"><table>
     <thead><tr><th>Elapsed</th><th>Node</th><th>Step</th><th>Duration</th></tr></thead>

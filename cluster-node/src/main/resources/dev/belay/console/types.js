@@ -19,7 +19,7 @@
  * @typedef {{name: string, state: string, desired: string, level: string, system: string, explanation: string, primary: ?string, secondary: ?string,
  *   cpus: number, memoryMiB: number, priority: number, firmware: string, cpu?: string, screen: ?boolean, guestAgent: boolean, address: ?string,
  *   description?: string, tags?: string[], after?: string[], placement: {apart?: string},
- *   healthCheck?: {type: string, port?: number, restart: boolean}, lockstep: ?{perSecond: number, pauseMillis: number}, pending?: Change[],
+ *   healthCheck?: {type: string, port?: number, address?: string, restart: boolean}, healthState?: string, lockstep: ?{perSecond: number, pauseMillis: number}, pending?: Change[],
  *   disks: Disk[], diskCopies?: ?DiskCopies, nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
  * @typedef {{name: string, medium: boolean, bytes: number, lacking: {server: string, why: string}[], vms: string[]}} Image
  * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string,

@@ -1,6 +1,6 @@
 // Building blocks of several pages.
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
-import { explain } from './remedies.js';
 /** @import { Overview, Problem, Session } from './types.js' */
 
 export const redraw = () => dispatchEvent(new Event('redraw'));

@@ -1,10 +1,10 @@
 // The actions on one VM, and the buttons and menus at the top of its page.
 import { latest, loaded } from './background.js';
 import { cluster, send } from './cluster.js';
+import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { menu } from './menu.js';
 import { button, plain } from './orders.js';
-import { explain } from './remedies.js';
 import { mayOrder } from './ui.js';
 import { isLost, levels } from './words.js';
 /** @import { Input, Order } from './orders.js' */

@@ -2,9 +2,9 @@
 import { guestAddress } from './addresses.js';
 import { latest } from './background.js';
 import { bulkActions } from './bulk.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { said } from './map.js';
-import { headline } from './overview.js';
 import { mayOrder, redraw } from './ui.js';
 import { bytes, conditions, gib, levels, plural, time } from './words.js';
 /** @import { Load, Page, VmLine } from './types.js' */

@@ -3,12 +3,13 @@ import { activityLog } from './activity-log.js';
 import { backups, deleteButton } from './backups.js';
 import { change, pendingChanges, pendingMark } from './change.js';
 import { devices } from './devices.js';
+import { explain } from './explain.js';
+import { headline } from './headline.js';
+import { healthCheck } from './health-check.js';
 import { html, nothing } from './lit-html.js';
 import { load } from './load.js';
 import { map, said } from './map.js';
-import { headline } from './overview.js';
 import { preview } from './preview.js';
-import { explain } from './remedies.js';
 import { timeline } from './timeline.js';
 import { item, items, mayOrder } from './ui.js';
 import { actionBar } from './vm-actions.js';
@@ -43,7 +44,7 @@ export function view(/** @type {VmPage} */ page) {
   const [shown, , content] = TABS.find(([id]) => id === tab) ?? TABS[0];
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.state === 'Stopped' ? vm.explanation.replace(/ Start it with: .*/, '') : explain(vm.explanation))}
-    ${actionBar(vm, overview, me, { edit: change(vm), remove: vm.state === 'Stopped' ? deleteButton(vm, me, plans) : nothing })}
+    ${actionBar(vm, overview, me, { edit: html`${change(vm)} ${healthCheck(vm)}`, remove: vm.state === 'Stopped' ? deleteButton(vm, me, plans) : nothing })}
     ${pendingChanges(vm, me)}
     <nav class="tabs" aria-label="Pages of this VM">${TABS.map(([id, label]) => html`
       <a href="#/vm/${name}/${id}" aria-current=${id === shown ? 'page' : nothing}>${label}</a>`)}</nav>
@@ -82,7 +83,8 @@ const lastComparison = (/** @type {DiskCopies} */ { comparedAt, comparing }) =>
   `${comparedAt ? `Last compared ${time(comparedAt)}` : 'No comparison on record'}${comparing ? '; a scheduled comparison is unfinished' : ''}`;
 
 /** @type {Record<string, string>} */
-const LABELS = { BIOS: 'BIOS', UEFI: 'UEFI', UEFI_SECURE: 'UEFI with Secure Boot', AGENT: 'Guest agent', WATCHDOG: 'Watchdog device' };
+const LABELS = { BIOS: 'BIOS', UEFI: 'UEFI', UEFI_SECURE: 'UEFI with Secure Boot', AGENT: 'Guest agent', WATCHDOG: 'Watchdog device',
+  BOOTING: 'Booting, not passed yet. ', PASSING: 'Passing. ', FAILING: 'Failing. ' };
 
 function configuration(/** @type {Vm} */ vm) {
   const { healthCheck: check, lockstep } = vm;
@@ -95,7 +97,8 @@ function configuration(/** @type {Vm} */ vm) {
     ['Address', vm.address],
     ['Firmware', !vm.adopted && `${LABELS[vm.firmware]}${vm.disks.some((disk) => disk.bus === 'TPM') ? ', TPM 2.0' : ''}${pendingMark(vm, 'firmware', 'tpm')}`],
     ['Guest agent', !vm.adopted && `${vm.guestAgent ? 'On' : 'Off, so backups cannot freeze its file systems'}${pendingMark(vm, 'guestAgent')}`],
-    ['Health check', check && `${LABELS[check.type] ?? `TCP port ${check.port}`}; a failure ${check.restart ? 'restarts the VM' : 'raises an alert'}`],
+    ['Health check', check ? `${LABELS[vm.healthState ?? ''] ?? ''}${LABELS[check.type] ?? `TCP port ${check.port}`}; a failure ${check.restart ? 'restarts the VM' : 'raises an alert'}`
+      : 'None, so a guest that hangs or cannot boot counts as running'],
     ['Disk copies', vm.diskCopies && lastComparison(vm.diskCopies)],
     ['Starts after', vm.after?.join(', ')],
     ['Anti-affinity group', vm.placement.apart],

@@ -1,9 +1,10 @@
 // What the cluster's own decisions would do, asked without doing it.
+import { explain } from './explain.js';
+import { headline } from './headline.js';
 import { html, nothing } from './lit-html.js';
 import { map, said } from './map.js';
 import { button } from './orders.js';
-import { headline } from './overview.js';
-import { explain } from './remedies.js';
+import { nodeLinks } from './ui.js';
 import { isLost, seconds, time } from './words.js';
 
 export const needs = (name) => {
@@ -11,7 +12,7 @@ export const needs = (name) => {
   return { forecast: `${path}/what-if`, drill: `${path}/drill` };
 };
 
-export function view({ overview: { status, nodes, vms }, me, forecast, drill, name }) {
+export function view({ overview: { node: ownNode, status, nodes, vms }, me, forecast, drill, name }) {
   const tabs = html`<nav class="tabs" aria-label="Failing node">${nodes.map((node) => html`
     <a href="#/what-if/${node.name}" aria-current=${node.name === name ? 'page' : nothing}>${node.name}</a>`)}</nav>`;
   if (!forecast) return html`${tabs}${headline('quiet', '?', `Node ${name} not found`, 'Select a node above.')}`;
@@ -30,7 +31,7 @@ export function view({ overview: { status, nodes, vms }, me, forecast, drill, na
     ${isBad || status.health === 'HEALTHY'
       ? headline(isBad ? 'bad' : 'good', isBad ? '✕' : '✓', forecast.sentence, forecast.why)
       : headline('warn', '!', forecast.sentence, `${forecast.why} Current status: ${status.sentence}.`)}
-    ${drill && !isBad && me?.role === 'ADMIN' ? html`<p class="actions">${button('Run drill', {
+    ${drill && !isBad && me?.role === 'ADMIN' ? name === ownNode ? html`<p id="other-node">This page comes from ${name}, which a drill would cut off. To run one, open the page on ${nodeLinks(nodes.filter((node) => node.name !== name))}.</p>` : html`<p class="actions">${button('Run drill', {
       title: `Isolate ${name} for one minute?`, path: `servers/${name}/drill`, isDangerous: true,
       text: `The server is disconnected from the cluster and then rejoins automatically. This is a real failover. Expected result: ${forecast.inShort}.`,
     })}</p>` : nothing}

@@ -2594,15 +2594,15 @@ components:
       required: [name, kind]
       properties:
         name: {type: string, description: Unique within the VM}
-        kind: {type: string, description: 'shared, ephemeral, local or mirrored'}
+        kind: {type: string, enum: [shared, ephemeral, local, mirrored, SHARED, EPHEMERAL, LOCAL, MIRRORED]}
         path: {type: string, description: An absolute path on the server}
         image: {type: string, description: 'An alias for path or, for an ephemeral or mirrored disk, the name of a cluster image'}
         format: {type: string, description: 'raw or qcow2. If omitted, the format is detected once and stored'}
         sizeMiB: {allOf: [{$ref: '#/components/schemas/Size'}], description: Size of an ephemeral or mirrored disk. Must not be smaller than its image}
-        readOnly: {type: boolean, default: false, description: For shared and local disks. Several VMs can use the same read-only disk}
-        bus: {type: string, description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
-        fastPath: {type: boolean, default: false, description: QEMU opens the local file directly. Not available at level system}
-        preallocate: {type: boolean, default: false, description: 'Reserve the full size of a mirrored disk on both servers. On a shared or local disk, ignore TRIM'}
+        readOnly: {type: boolean, description: Off by default. For shared and local disks. Several VMs can use the same read-only disk}
+        bus: {type: string, enum: [virtio, sata, flash, tpm, VIRTIO, SATA, FLASH, TPM], description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
+        fastPath: {type: boolean, description: Off by default. QEMU opens the local file directly. Not available at level system}
+        preallocate: {type: boolean, description: 'Off by default. Reserve the full size of a mirrored disk on both servers. On a shared or local disk, ignore TRIM'}
         slot: {type: integer, format: int32, minimum: 0, maximum: 15, description: 'The VirtIO slot, or the SATA port (0 to 5). Default: unchanged, or a free one for a new device'}
     Delivery:
       type: object
@@ -3059,7 +3059,7 @@ components:
         slot: {type: integer, format: int32, minimum: 0, maximum: 3, description: 'The NIC slot. Default: unchanged, or a free one for a new device'}
         address: {type: string, description: For display only. It is not configured in the guest}
         model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
-        vhost: {type: boolean, default: false, description: Use vhost-net for a virtio NIC. Not available at level system}
+        vhost: {type: boolean, description: Off by default. Use vhost-net for a virtio NIC. Not available at level system}
         vlan: {type: integer, format: int32, minimum: 1, maximum: 4094, description: The VLAN ID. The guest sees untagged frames}
         ipv6: {type: string, description: 'dropped or held. Accepted for compatibility and ignored: IPv6 works at every level'}
     Adjustment:
@@ -3084,8 +3084,10 @@ components:
             properties:
               name: {type: string}
               sizeMiB: {$ref: '#/components/schemas/Size'}
-              add: {type: boolean, default: false, description: Add an empty mirrored disk with this name}
+              add: {type: boolean, description: Add an empty mirrored disk with this name. Defaults to false}
         guestAgent: {type: boolean}
+        healthCheck: {$ref: '#/components/schemas/HealthCheck'}
+        removeHealthCheck: {type: boolean}
         nics:
           type: array
           description: New bridges and VLANs, which apply while the VM is running
@@ -3101,6 +3103,8 @@ components:
       required: [confirm]
       properties:
         confirm: {type: string, description: The server name}
+        state: {type: string, enum: [up, quarantined, maintenance, unreachable, frozen, out-of-reach, fencing, fenced, absent], description: 'The state that you saw. With any but fenced, the request only begins the fencing, so a retry is harmless. Default: the current state'}
+        incarnation: {type: integer, minimum: 0, description: 'The incarnation that you saw. The request is refused if the server has rejoined since. Default: the current one'}
     Ticket:
       type: object
       required: [token, address, end]
@@ -3133,6 +3137,7 @@ components:
         primary: {type: string, nullable: true, description: 'The server that runs the VM. Null if there is none, or it is unknown'}
         secondary: {type: string, nullable: true, description: 'The server that runs the lockstep secondary or holds the disk mirror, or is syncing to do so'}
         declined: {type: string, description: 'Why the last memory copy for lockstep or a migration was given up. Omitted if it was not'}
+        healthState: {type: string, enum: [BOOTING, PASSING, FAILING], description: Omitted unless the VM runs and the state of its health check is known}
         movingTo: {type: string, nullable: true, description: 'The target of a requested live migration, or null'}
         progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: 'Sync progress, in state Raising'}
         transfer: {allOf: [{$ref: '#/components/schemas/Transfer'}], description: 'The copy that a starting, syncing or migrating VM waits for'}
@@ -3358,7 +3363,7 @@ components:
         budgetMillis: {type: integer, format: int64, description: The VM's latency budget}
     Failover:
       type: object
-      required: [number, cause, from, to, startedAt, endedAt, totalMs, steps, planned]
+      required: [number, cause, from, to, startedAt, endedAt, totalMs, steps, planned, guest]
       properties:
         number: {type: integer, format: int32, description: 'Sequence number of the failover, counted from 1. It is 0 for a planned migration'}
         cause: {type: string}
@@ -3366,9 +3371,10 @@ components:
         to: {type: string, nullable: true}
         startedAt: {type: string, format: date-time, description: When the failure was first detected}
         endedAt: {type: string, format: date-time, nullable: true, description: Null while in progress}
-        totalMs: {type: integer, format: int64, nullable: true}
+        totalMs: {type: integer, format: int64, nullable: true, description: Until the VM ran again and passed any health check}
         steps: {type: array, items: {$ref: '#/components/schemas/Step'}}
         planned: {type: boolean, description: 'True for a switchover or migration, which does not count as a failover'}
+        guest: {type: string, nullable: true, enum: [BOOTING, FAILING, UNKNOWN, null], description: 'Set if the VM ran again, but its guest has not passed its health check. UNKNOWN means that this boot is over. Unless it is BOOTING, the times end when the VM ran again'}
     Step:
       type: object
       required: [at, afterMs, where, what, tookMs]
@@ -3478,7 +3484,7 @@ components:
     Passage:
       type: object
       description: 'A failover, migration or local restart of one VM'
-      required: [vm, startedAt, from, to, totalMs, planned, cause]
+      required: [vm, startedAt, from, to, totalMs, planned, cause, guest]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         startedAt: {type: string, format: date-time}
@@ -3487,6 +3493,7 @@ components:
         totalMs: {type: integer, format: int64, nullable: true, description: Null while in progress}
         planned: {type: boolean}
         cause: {type: string}
+        guest: {type: string, nullable: true, enum: [BOOTING, FAILING, UNKNOWN, null], description: 'Set if the VM ran again, but its guest has not passed its health check. UNKNOWN means that this boot is over. Unless it is BOOTING, the times end when the VM ran again'}
     Status:
       type: object
       required: [health, sentence, scope, act, concerns]
@@ -3509,7 +3516,7 @@ components:
     Concern:
       type: object
       description: 'A problem, reported once per root cause'
-      required: [id, kind, urgency, since, title, why, todo, down, unprotected]
+      required: [id, kind, urgency, since, title, why, todo, down, unprotected, planned]
       properties:
         id: {type: string, description: Stable for as long as the problem lasts}
         kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM, ALERTS]}
@@ -3520,6 +3527,7 @@ components:
         todo: {type: string, description: 'The remedy, or empty if no action is needed'}
         down: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: VMs that should be running but appear to be down}
         unprotected: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: Running VMs that are not protected against the next failure}
+        planned: {type: boolean, description: 'An operator''s work causes it, such as a drill, a migration or a reboot'}
     Forecast:
       type: object
       required: [server, sentence, inShort, why, fates]
@@ -3557,7 +3565,7 @@ components:
       properties:
         at: {type: string, description: 'Time of day, such as 03:00. A drill may start up to an hour later'}
         zone: {type: string, default: UTC, description: 'Time zone, such as Europe/Berlin'}
-        switchOff: {type: boolean, default: false, description: Allow fence agents to power off servers. You must power them on again yourself}
+        switchOff: {type: boolean, description: Off by default. Allow fence agents to power off servers. You must power them on again yourself}
     DrillPlan:
       type: object
       description: 'For at, zone and switchOff, see DrillTime. They are null if no drills are scheduled'

@@ -2,6 +2,7 @@ package dev.belay.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.job.ProgressJob;
 import dev.belay.model.CalendarRetention;
@@ -12,8 +13,10 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -95,5 +98,36 @@ class RealOffsiteRetentionTest {
         assertThat(restic.snapshots())
                 .map(Restic.Snapshot::backup)
                 .containsExactly("web-0", "web-2");
+    }
+
+    @Test
+    void uploadWaitsForTheLockOfAnotherProcess() throws Exception {
+        var restic = new Restic(repository, () -> {});
+        restic.create();
+        upload(save("web-1", Optional.empty()));
+        var backup = save("web-2", Optional.empty());
+        var builder =
+                new ProcessBuilder(
+                        "restic", "-r", repository.location(), "--no-cache", "backup", "--stdin");
+        builder.environment().put("RESTIC_PASSWORD", "test");
+        var holder = builder.start();
+        try (var executor = Executors.newSingleThreadExecutor()) {
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() ->
+                            Path.of(repository.location(), "locks").toFile().list().length > 0);
+            var upload =
+                    executor.submit(() -> {
+                        upload(backup);
+                        return null;
+                    });
+            await().atMost(Duration.ofMinutes(1)).until(() -> restic.snapshots().size() == 2);
+            await().during(Duration.ofSeconds(5)).until(() -> !upload.isDone());
+            holder.destroy();
+            upload.get();
+        } finally {
+            holder.destroyForcibly();
+        }
+
+        assertThat(restic.snapshots()).map(Restic.Snapshot::backup).containsExactly("web-2");
     }
 }

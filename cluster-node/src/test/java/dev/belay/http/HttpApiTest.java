@@ -87,7 +87,8 @@ class HttpApiTest {
         Collections.addAll(expectedFields, "vapic", "cpu", "uuid", "rng");
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
-                .filter(name -> !List.of("spec", "pending", "declined").contains(name))
+                .filter(name ->
+                        !List.of("spec", "pending", "declined", "healthState").contains(name))
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))
                 .containsExactlyInAnyOrderElementsOf(expectedFields)
@@ -296,7 +297,8 @@ class HttpApiTest {
                         "endedAt",
                         "totalMs",
                         "steps",
-                        "planned");
+                        "planned",
+                        "guest");
         assertThat(report.path("from").asText()).isEqualTo("alpha");
         assertThat(report.path("totalMs").asLong()).isPositive();
         var firstStep = report.at("/steps/0");

@@ -248,7 +248,7 @@ class OpenApiTest {
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
                         .filter(component ->
-                                !List.of("spec", "pending", "declined")
+                                !List.of("spec", "pending", "declined", "healthState")
                                         .contains(WireNames.of(component)))
                         .toList();
 
@@ -261,7 +261,7 @@ class OpenApiTest {
         // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending declined"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending declined healthState"
                                 .split(" ")));
         assertThat(propertyNames("VM")).containsExactlyInAnyOrderElementsOf(fieldNames);
         for (var component : statusComponents) {

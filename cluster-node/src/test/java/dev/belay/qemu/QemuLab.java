@@ -152,6 +152,7 @@ public final class QemuLab implements AutoCloseable {
                         "belay-seek.so",
                         "belay-pages.so",
                         "belay-deltas.so",
+                        "belay-tpm.so",
                         "belay-flash.so",
                         "belay-header.so")) {
             Tool.run(

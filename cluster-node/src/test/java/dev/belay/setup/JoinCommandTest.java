@@ -51,7 +51,13 @@ class JoinCommandTest {
                 SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         fingerprint = certificate.fingerprint().toString();
         port =
-                JoinPort.open(system, "127.0.0.1", 0, cluster.membershipResource(), certificate)
+                JoinPort.open(
+                                system,
+                                "127.0.0.1",
+                                0,
+                                cluster.membershipResource(),
+                                _ -> Optional.empty(),
+                                certificate)
                         .toCompletableFuture()
                         .join();
     }

@@ -54,4 +54,15 @@ class TunnelKeyTest {
 
         assertThatThrownBy(() -> TunnelKey.loadOrCreate(file)).hasMessageContaining("valid key");
     }
+
+    @Test
+    void onlyBothPeersComputeTheSameProof() {
+        var first = TunnelKey.random();
+        var second = TunnelKey.random();
+
+        assertThat(first.proofFor(second.publicKey(), "text"))
+                .isEqualTo(second.proofFor(first.publicKey(), "text"))
+                .isNotEqualTo(TunnelKey.random().proofFor(first.publicKey(), "text"))
+                .isNotEqualTo(first.proofFor(second.publicKey(), "other"));
+    }
 }

@@ -161,6 +161,10 @@ final class LabApi {
                 var exchange = Optional.of(new Exchange(method, uri, response));
                 if (response.status() == 503) {
                     failures.add(apiUri + ": " + excerpt(response));
+                    if (method.equals("POST") && excerpt(response).contains("outcome-unknown")) {
+                        // This node may have accepted the request too.
+                        break;
+                    }
                 } else if (response.isUpToDate()) {
                     return exchange;
                 } else {

@@ -8,6 +8,7 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.StartReport;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
@@ -360,7 +361,8 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public void probeGuestHealth(VmSpec spec, BooleanSupplier isExcused) {
+    public void probeGuestHealth(
+            VmSpec spec, BooleanSupplier isExcused, Consumer<VmInput.GuestCheckSeen> onResult) {
         // A simulated VM has no guest.
     }
 }

@@ -34,7 +34,19 @@ public enum ClusterFeature {
     BACKUP_LINEAGE(5),
 
     /** A server checks a backup target before any job has run. */
-    TARGET_CHECKS(5);
+    TARGET_CHECKS(5),
+
+    /** A confirmation or a shutdown's request names the server's state that it was meant for. */
+    GUARDED_SERVER_REQUESTS(5),
+
+    /** The writer of a LUN or Ceph image is known by its cluster too. */
+    CLUSTER_WRITERS(5),
+
+    /**
+     * The cluster log records when a guest has passed its health check, and nodes tell each other
+     * of drills.
+     */
+    PASSED_CHECKS(5);
 
     private final int version;
 

@@ -229,6 +229,14 @@ public final class AccessStateMachine {
                     "Token lifetime must be between 1 minute and %d days"
                             .formatted(MAX_TOKEN_LIFETIME.toDays()));
         }
+        if (accounts.user(request.name())
+                .filter(user -> user.passwordHash().isEmpty())
+                .isPresent()) {
+            return rejected(
+                    Reason.EXISTS,
+                    "A user named %s has been invited. Choose another name"
+                            .formatted(request.name()));
+        }
         return validateNewAccount(
                         accounts,
                         request.name(),

@@ -1,14 +1,15 @@
 package dev.belay.decision.alert;
 
 import static java.util.stream.Collectors.toMap;
-import static java.util.stream.Collectors.toSet;
 
 import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.status.Concern;
-import dev.belay.model.VmName;
+import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -26,8 +28,15 @@ import java.util.stream.Stream;
  * <p>Every node tracks the problems, but only one node sends alerts. If the sender fails, its
  * successor sends every alert that may be undelivered, because a duplicate is better than a lost
  * alert.
+ *
+ * @param urgentSince since when each unreported problem has needed attention
+ * @param senders the nodes that have sent each problem's alert. One of them sends its resolution,
+ *     because the next sender may never have seen the problem.
  */
-public record AlertTracker(Map<String, TrackedProblem> problemsById) {
+public record AlertTracker(
+        Map<String, TrackedProblem> problemsById,
+        Map<String, Instant> urgentSince,
+        Map<String, Set<ServerName>> senders) {
     /**
      * How long a change must persist before it is reported. By then most failovers have finished,
      * and all affected VMs are known.
@@ -81,11 +90,41 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         }
     }
 
+    /** This node, and the nodes that it can reach. */
+    public record Nodes(ServerName self, Collection<ServerName> reachable) {}
+
     /** The tracker's next state, and the alerts that this node must send. */
     public record Result(AlertTracker next, List<Alert> alerts) {}
 
     public AlertTracker {
         problemsById = Map.copyOf(problemsById);
+        urgentSince = Map.copyOf(urgentSince);
+        senders = Map.copyOf(senders);
+    }
+
+    public AlertTracker(Map<String, TrackedProblem> problemsById) {
+        this(problemsById, Map.of(), Map.of());
+    }
+
+    /** Remembers that a node has sent these alerts, until their problems are over. */
+    public AlertTracker withSender(ServerName node, Set<String> ids) {
+        var next = new HashMap<>(senders);
+        ids.stream()
+                .filter(problemsById::containsKey)
+                .forEach(id ->
+                        next.merge(
+                                id,
+                                Set.of(node),
+                                (known, added) ->
+                                        Stream.concat(known.stream(), added.stream())
+                                                .collect(Collectors.toUnmodifiableSet())));
+        return new AlertTracker(problemsById, urgentSince, next);
+    }
+
+    public Set<String> sentBy(ServerName node) {
+        return senders.keySet().stream()
+                .filter(id -> senders.getOrDefault(id, Set.of()).contains(node))
+                .collect(Collectors.toSet());
     }
 
     /**
@@ -130,16 +169,25 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             List<Concern> concerns,
             Function<Concern, Optional<Transition>> outcomeOf,
             Instant now,
-            SenderRole role) {
+            SenderRole role,
+            Nodes nodes) {
         var next = new HashMap<String, TrackedProblem>();
         var alerts = new ArrayList<Alert>();
+        var nextUrgentSince = new HashMap<>(urgentSince);
         for (var concern : concerns) {
+            nextUrgentSince.compute(
+                    concern.id(),
+                    (_, since) ->
+                            !isUrgent(concern)
+                                    ? null
+                                    : since == null || since.isAfter(now) ? now : since);
             var reported =
                     Optional.ofNullable(problemsById.get(concern.id()))
                             .flatMap(TrackedProblem::reported);
             boolean isSuperseded =
                     reported.filter(previous -> isSuperseded(previous, outcomeOf)).isPresent();
-            if ((warrantsAlert(concern) || reported.isPresent()) && !isSuperseded) {
+            boolean isNew = warrantsAlert(concern) && !isPartOfOpenProblem(concern, outcomeOf);
+            if ((isNew || reported.isPresent()) && !isSuperseded) {
                 next.put(concern.id(), onProblemPresent(concern, now, role, alerts));
             }
         }
@@ -147,11 +195,51 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             if (!next.containsKey(id)) {
                 var outcome =
                         tracked.reported().map(outcomeOf).orElse(Optional.of(Transition.CLOSED));
-                onProblemAbsent(tracked, outcome, now, role, alerts)
+                onProblemAbsent(tracked, outcome, now, resolvingRole(id, role, nodes), alerts)
                         .ifPresent(updated -> next.put(id, updated));
             }
         });
-        return new Result(new AlertTracker(next), alerts);
+        var nextSenders = new HashMap<>(senders);
+        nextSenders.keySet().retainAll(next.keySet());
+        nextUrgentSince.keySet().retainAll(next.keySet());
+        var sentIds =
+                alerts.stream().map(alert -> alert.concern().id()).collect(Collectors.toSet());
+        return new Result(
+                new AlertTracker(next, nextUrgentSince, nextSenders)
+                        .withSender(nodes.self(), sentIds),
+                alerts);
+    }
+
+    private SenderRole resolvingRole(String id, SenderRole role, Nodes nodes) {
+        return senders.getOrDefault(id, Set.of()).stream()
+                .filter(node -> node.equals(nodes.self()) || nodes.reachable().contains(node))
+                .min(Comparator.comparing(ServerName::value))
+                .map(node -> node.equals(nodes.self()) ? SenderRole.SENDER : SenderRole.FOLLOWER)
+                .orElse(role);
+    }
+
+    /**
+     * Returns whether an open alert already covers these VMs, as that for a server does while they
+     * resync.
+     */
+    private boolean isPartOfOpenProblem(
+            Concern concern, Function<Concern, Optional<Transition>> outcomeOf) {
+        return isAboutVmCondition(concern)
+                && problemsById.values().stream()
+                        .flatMap(problem -> problem.reported().stream())
+                        .filter(open ->
+                                !open.id().equals(concern.id())
+                                        && (!concern.needsAttention() || isAboutVmCondition(open)))
+                        .anyMatch(
+                                open -> !isWorse(concern, open) && outcomeOf.apply(open).isEmpty());
+    }
+
+    private static boolean isAboutVmCondition(Concern concern) {
+        return concern.kind() == Concern.Kind.VM && concern.id().startsWith(Concern.VM_ID_PREFIX);
+    }
+
+    private static boolean isUrgent(Concern concern) {
+        return concern.needsAttention() && !concern.planned();
     }
 
     /**
@@ -160,13 +248,11 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
      */
     public static boolean isSuperseded(
             Concern previous, Function<Concern, Optional<Transition>> outcomeOf) {
-        return previous.kind() == Concern.Kind.VM && outcomeOf.apply(previous).isPresent();
+        return isAboutVmCondition(previous) && outcomeOf.apply(previous).isPresent();
     }
 
     private static boolean warrantsAlert(Concern concern) {
-        return concern.needsAttention()
-                || !concern.downVms().isEmpty()
-                || !concern.unprotectedVms().isEmpty();
+        return concern.needsAttention() || (!concern.planned() && !concern.affectedVms().isEmpty());
     }
 
     private TrackedProblem onProblemPresent(
@@ -179,14 +265,24 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty()));
-        if (tracked.reported().filter(previous -> !isWorse(concern, previous)).isPresent()) {
+        if (tracked.reported()
+                .filter(previous -> !isWorse(concern, previous) || !warrantsAlert(concern))
+                .isPresent()) {
             return trackImprovement(tracked, concern, now);
         }
         var unreportedSince = tracked.unreportedSince().filter(now::isAfter).orElse(now);
-        if (!isDueOrPresumedSent(
-                unreportedSince.plus(concern.needsAttention() ? SETTLE_DELAY : SELF_HEALING_DELAY),
-                now,
-                role)) {
+        var dueAt = unreportedSince.plus(SELF_HEALING_DELAY);
+        if (isUrgent(concern)) {
+            // A moment of urgency at the end of a long sync is no reason for an alert.
+            var settledAt =
+                    Collections.max(
+                                    List.of(
+                                            unreportedSince,
+                                            urgentSince.getOrDefault(concern.id(), now)))
+                            .plus(SETTLE_DELAY);
+            dueAt = Collections.min(List.of(dueAt, settledAt));
+        }
+        if (!isDueOrPresumedSent(dueAt, now, role)) {
             return new TrackedProblem(
                     tracked.startedAt(),
                     tracked.reported(),
@@ -208,7 +304,9 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             TrackedProblem tracked, Concern concern, Instant now) {
         var previous = tracked.reported().orElseThrow();
         if (!isWorse(previous, concern)) {
-            return TrackedProblem.of(tracked.startedAt(), previous);
+            return TrackedProblem.of(
+                    tracked.startedAt(),
+                    concern.title().equals(previous.title()) ? concern : previous);
         }
         var improvedAt = tracked.improvedAt().orElse(now);
 
@@ -225,15 +323,10 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     private static boolean isWorse(Concern concern, Concern baseline) {
         return concern.urgency().compareTo(baseline.urgency()) < 0
                 || !Set.copyOf(baseline.downVms()).containsAll(concern.downVms())
-                || !affectedVms(baseline).containsAll(concern.unprotectedVms())
+                || !Set.copyOf(baseline.affectedVms()).containsAll(concern.unprotectedVms())
                 || (concern.kind() != Concern.Kind.VM
                         && concern.needsAttention()
                         && !concern.title().equals(baseline.title()));
-    }
-
-    private static Set<VmName> affectedVms(Concern concern) {
-        return Stream.concat(concern.downVms().stream(), concern.unprotectedVms().stream())
-                .collect(toSet());
     }
 
     private static Optional<TrackedProblem> onProblemAbsent(

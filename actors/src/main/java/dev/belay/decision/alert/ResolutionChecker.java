@@ -11,6 +11,7 @@ import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.ValidityPeriod;
 import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.Map;
@@ -60,7 +61,8 @@ public record ResolutionChecker(
         }
         return switch (concern.kind()) {
             case VOTES, DISARMED -> RESOLVED;
-            case VM -> vmOutcome(concern);
+            case VM ->
+                    concern.affectedVms().isEmpty() ? noticeOutcome(subject) : vmOutcome(concern);
             case BACKUP ->
                     backups.find(new VmName(subject))
                             .map(plan -> plan.lastSuccess().isPresent() ? RESOLVED : STILL_OPEN)
@@ -74,7 +76,11 @@ public record ResolutionChecker(
                     concern.id().startsWith(ValidityPeriod.CERTIFICATE_CONCERN_PREFIX)
                             ? selfReportedOutcome(subject)
                             : RESOLVED;
-            case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> nodeOutcome(subject);
+            case SERVER ->
+                    nodeOutcome(subject)
+                            .filter(_ ->
+                                    concern.affectedVms().stream().noneMatch(this::isRecovering));
+            case WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> nodeOutcome(subject);
             case ALERTS ->
                     concern.id().startsWith(HEARTBEAT_ID_PREFIX)
                             ? RESOLVED
@@ -115,11 +121,32 @@ public record ResolutionChecker(
             if (condition == VmCondition.OFF) {
                 result = CLOSED;
             } else if (concern.downVms().contains(vm)
-                    ? !condition.isUp()
+                    ? !condition.isUp() || isBooting(vm)
                     : condition != VmCondition.PROTECTED) {
                 return STILL_OPEN;
             }
         }
         return result;
+    }
+
+    /** A notice about a VM, such as of a restart, lasts until its guest is up. */
+    private Optional<Transition> noticeOutcome(String subject) {
+        return cluster.vms().stream()
+                        .anyMatch(vm ->
+                                vm.name().value().equals(subject) && GuestChecks.isBooting(vm))
+                ? STILL_OPEN
+                : RESOLVED;
+    }
+
+    /** A server's failure is over once its VMs have their second copies back. */
+    private boolean isRecovering(VmName vm) {
+        return conditions.get(vm) == VmCondition.SYNCING
+                || conditions.get(vm) == VmCondition.STARTING
+                || isBooting(vm);
+    }
+
+    private boolean isBooting(VmName name) {
+        return cluster.vms().stream()
+                .anyMatch(vm -> vm.name().equals(name) && GuestChecks.isBooting(vm));
     }
 }

@@ -10,6 +10,8 @@ import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.Phrases;
 import dev.belay.decision.status.VmForecast;
 import dev.belay.decision.status.VmForecast.Outcome;
+import dev.belay.decision.vm.state.GuestChecks;
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -17,6 +19,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.HealthCheck;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -91,6 +94,21 @@ public record Drill(
                     Optional.of(actual));
         }
 
+        private boolean isBootingIn(ObservedCluster cluster) {
+            return measurement.isEmpty()
+                    && findVm(forecast.vm(), cluster.vms())
+                            .filter(GuestChecks::isBooting)
+                            .isPresent();
+        }
+
+        /** A guest that was not restarted may have failed its check before the drill. */
+        private boolean awaitsGuest(Present vmState) {
+            return ReplicaIds.current(vmState)
+                            .map(this::outcome)
+                            .equals(Optional.of(Outcome.RESTARTS))
+                    && (GuestChecks.isBooting(vmState) || HealthRestarts.isFailing(vmState.vm()));
+        }
+
         private boolean deviatesFromForecast() {
             return measurement.filter(actual -> actual.outcome() != forecast.outcome()).isPresent();
         }
@@ -115,6 +133,7 @@ public record Drill(
                                 false;
                     };
             return isRunning
+                    && !awaitsGuest(vmState)
                     && Stream.concat(
                                     ReplicaIds.current(vmState).stream(),
                                     ReplicaIds.secondary(vmState).stream())
@@ -125,7 +144,9 @@ public record Drill(
         private Measurement measure(Present vmState) {
             var replicaId =
                     ReplicaIds.current(vmState)
-                            .filter(_ -> !ReplicaIds.isDownOrFailingOver(vmState));
+                            .filter(_ ->
+                                    !ReplicaIds.isDownOrFailingOver(vmState)
+                                            && !awaitsGuest(vmState));
             return new Measurement(
                     replicaId.map(this::outcome).orElse(Outcome.STAYS_DOWN),
                     replicaId.map(ReplicaId::server),
@@ -235,16 +256,31 @@ public record Drill(
                         .filter(candidate -> candidate.name().equals(server))
                         .findFirst();
         boolean isServerLost = node.filter(candidate -> !candidate.status().isLost()).isEmpty();
+        var results =
+                vmResults.stream()
+                        .map(vmResult ->
+                                measureIfSettled(vmResult, cluster, isReconnected, isTimedOut))
+                        .toList();
+        var nextStage = isReconnected ? stageAfterIsolation(node, isServerLost, isTimedOut) : stage;
+        boolean awaitsGuests = results.stream().anyMatch(result -> result.isBootingIn(cluster));
         return new Drill(
                 server,
                 startedAt,
-                isReconnected ? stageAfterIsolation(node, isServerLost, isTimedOut) : stage,
+                nextStage.isOver() && awaitsGuests ? Stage.REJOINING : nextStage,
                 wasIsolationDetected || isServerLost,
-                stage == Stage.ISOLATED
-                        ? vmResults.stream()
-                                .map(vmResult -> measureIfSettled(vmResult, cluster, isReconnected))
-                                .toList()
-                        : vmResults);
+                results);
+    }
+
+    /** Returns how much longer than the isolation the drill may have to wait for its guests. */
+    public Duration bootAllowance(ObservedCluster cluster) {
+        return Duration.ofSeconds(
+                vmResults.stream()
+                        .filter(result -> result.isBootingIn(cluster))
+                        .flatMap(result -> findVm(result.forecast().vm(), cluster.vms()).stream())
+                        .flatMap(vm -> vm.spec().healthCheck().stream())
+                        .mapToInt(HealthCheck::bootLimitSeconds)
+                        .max()
+                        .orElse(0));
     }
 
     private static Stage stageAfterIsolation(
@@ -263,14 +299,19 @@ public record Drill(
     }
 
     /**
-     * Records a VM's outcome as soon as the VM has recovered, or at the latest when the isolation
-     * ends.
+     * Records a VM's outcome once it has recovered, or when the isolation ends. A booting guest has
+     * until its health check passes or fails.
      */
     private VmResult measureIfSettled(
-            VmResult vmResult, ObservedCluster cluster, boolean hasIsolationEnded) {
+            VmResult vmResult,
+            ObservedCluster cluster,
+            boolean hasIsolationEnded,
+            boolean isTimedOut) {
         return findVm(vmResult.forecast().vm(), cluster.vms())
                 .filter(vmState -> vmResult.measurement().isEmpty() && vmState.vm().shouldRun())
-                .filter(vmState -> hasIsolationEnded || vmResult.isRunningWithout(vmState, server))
+                .filter(vmState ->
+                        (hasIsolationEnded && (isTimedOut || !GuestChecks.isBooting(vmState)))
+                                || vmResult.isRunningWithout(vmState, server))
                 .map(vmState -> vmResult.withMeasurement(vmResult.measure(vmState)))
                 .orElse(vmResult);
     }
@@ -301,7 +342,9 @@ public record Drill(
                                                             vmResult.measurement().isPresent())
                                                     .count(),
                                             Phrases.count(vmResults.size(), "VM"));
-            case REJOINING -> server + " is no longer isolated and is rejoining";
+            case REJOINING ->
+                    server
+                            + " is no longer isolated. Waiting for it to rejoin, and for any booting guests";
             case REJOINED -> describeResult();
             case REJOIN_FAILED ->
                     "%s. %s has not rejoined: check the server, and power it on if its fence agent powered it off"

@@ -89,12 +89,18 @@ final class ServerDamping {
             Registered state, Instant at, ServerInput.MaintenanceRequest request) {
         var current = state.maintenance();
         return switch (request) {
+            // A shutdown has ended its maintenance mode by now, and nobody would end it again.
+            case ServerInput.BeginMaintenance(_, var bootId)
+                    when bootId.isPresent()
+                            && (state instanceof ServerState.Fenced
+                                    || !bootId.get().equals(state.server().bootId())) ->
+                    new Ignored<>("that shutdown is over");
             // An operator may repeat the request to check progress. That must not turn restartVms
             // off again.
-            case ServerInput.BeginMaintenance(var restartVms)
+            case ServerInput.BeginMaintenance(var restartVms, _)
                     when current.isPresent() && (current.get().restartVms() || !restartVms) ->
                     new Ignored<>("already in maintenance mode");
-            case ServerInput.BeginMaintenance(var restartVms) ->
+            case ServerInput.BeginMaintenance(var restartVms, _) ->
                     new Accepted<>(List.of(new MaintenanceBegan(at, restartVms)), List.of());
             case ServerInput.EndMaintenance _ ->
                     current.isPresent()

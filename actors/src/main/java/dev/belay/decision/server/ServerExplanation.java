@@ -44,12 +44,12 @@ public final class ServerExplanation {
     }
 
     public static String fencingSuspendedMessage(ServerName server) {
-        return "Fencing is suspended because more than half of the servers became unreachable at the same time, which suggests a network failure. The cluster recovers automatically when they return. If you are certain that this server is powered off, run: belay server confirm-off %s --yes-i-checked"
+        return "Fencing is suspended because more than half of the servers became unreachable at the same time, which suggests a network failure. The cluster recovers automatically when they return. If you are certain that this server is powered off, run: belay server confirm-off %s --yes-i-checked --seen frozen"
                 .formatted(server);
     }
 
     public static String unreachablePairMessage() {
-        return "The lockstep pair is unreachable but may still be running the VM, and no other server has its disks, so neither server is fenced. The VM recovers when they return. If you are certain that one is powered off, run: belay server confirm-off <server> --yes-i-checked";
+        return "The lockstep pair is unreachable but may still be running the VM, and no other server has its disks, so neither server is fenced. The VM recovers when they return. If you are certain that one is powered off, run: belay server confirm-off <server> --yes-i-checked --seen out-of-reach";
     }
 
     public static String futileFencingMessage() {

@@ -33,8 +33,14 @@ public sealed interface ServerInput {
      * Evacuates the server and keeps new VMs away from it.
      *
      * @param restartVms whether to restart VMs elsewhere if they cannot migrate live
+     * @param endingBootId the boot whose shutdown asks for it; empty if an operator does
      */
-    record BeginMaintenance(boolean restartVms) implements MaintenanceRequest {}
+    record BeginMaintenance(boolean restartVms, @Since(5) Optional<String> endingBootId)
+            implements MaintenanceRequest {
+        public BeginMaintenance(boolean restartVms) {
+            this(restartVms, Optional.empty());
+        }
+    }
 
     record EndMaintenance() implements MaintenanceRequest {}
 
@@ -44,9 +50,18 @@ public sealed interface ServerInput {
      * @param incarnation the incarnation that the operator checked
      * @param responding whether any node can still reach the server, in which case the confirmation
      *     is wrong
+     * @param sawUnfenced whether the operator saw the server before it was fenced. The request then
+     *     only begins the fencing, however late it arrives.
      */
-    record ConfirmOff(Incarnation incarnation, @WireName("answers") boolean responding)
-            implements Request {}
+    record ConfirmOff(
+            Incarnation incarnation,
+            @WireName("answers") boolean responding,
+            @Since(5) boolean sawUnfenced)
+            implements Request {
+        public ConfirmOff(Incarnation incarnation, boolean responding) {
+            this(incarnation, responding, false);
+        }
+    }
 
     /**
      * The server's request to be admitted, which it repeats periodically.

@@ -331,6 +331,15 @@ public final class ServerStateMachine {
             case ServerInput.Join join when contradictsProof(state, join) -> voidProof(state, at);
             case ServerInput.Join join ->
                     ServerAdmission.admitNextIncarnation(at, state, join, List.of());
+            // The first call ends with its coordinator. The entity makes one call at most.
+            case ServerInput.Lost lost
+                    when state.proof().kind() == FencingProof.Kind.LEASE
+                            && lost.incarnation().equals(server.incarnation())
+                            && lost.failoverEnabled()
+                            && lost.mode()
+                                    == ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY ->
+                    actionOnly(
+                            new ServerAction.CallFenceAgent(server.name(), server.incarnation()));
             case ServerInput.Lost _ -> ignored("already fenced");
             case ServerInput.Responded _ -> ignored("already fenced");
             case ServerInput.SignedOff _ -> ignored("already fenced");
@@ -373,6 +382,7 @@ public final class ServerStateMachine {
                             confirmation,
                             () ->
                                     state.proof().kind() == FencingProof.Kind.LEASE
+                                                    && !confirmation.sawUnfenced()
                                             ? accepted(
                                                     new FencingProved(
                                                             at,

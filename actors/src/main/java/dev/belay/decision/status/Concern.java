@@ -6,6 +6,7 @@ import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * A problem in the cluster, as shown to operators. There is one concern per root cause, not per
@@ -17,6 +18,7 @@ import java.util.Optional;
  * @param remedy what the operator should do, or empty if no action is needed
  * @param downVms the affected VMs that are or may be down
  * @param unprotectedVms the affected VMs that are running but not protected against another failure
+ * @param planned whether an operator's work causes it, such as a drill, a migration or a reboot
  */
 public record Concern(
         String id,
@@ -27,7 +29,13 @@ public record Concern(
         @WireName("why") String explanation,
         @WireName("todo") String remedy,
         @WireName("down") List<VmName> downVms,
-        @WireName("unprotected") List<VmName> unprotectedVms) {
+        @WireName("unprotected") List<VmName> unprotectedVms,
+        boolean planned) {
+    public static final String DRILL_ID_PREFIX = "drilling/";
+
+    /** Begins the ID of a concern about the condition of the VMs that it lists. */
+    public static final String VM_ID_PREFIX = "vm/";
+
     /**
      * The subject of a problem. {@code VOTES} refers to the quorum, and {@code DISARMED} to
      * disabled automatic failover.
@@ -61,6 +69,51 @@ public record Concern(
     public Concern {
         downVms = List.copyOf(downVms);
         unprotectedVms = List.copyOf(unprotectedVms);
+    }
+
+    public Concern(
+            String id,
+            Kind kind,
+            Urgency urgency,
+            Optional<Instant> since,
+            String title,
+            String explanation,
+            String remedy,
+            List<VmName> downVms,
+            List<VmName> unprotectedVms) {
+        this(id, kind, urgency, since, title, explanation, remedy, downVms, unprotectedVms, false);
+    }
+
+    public Concern asPlanned(Urgency newUrgency) {
+        return new Concern(
+                id,
+                kind,
+                newUrgency,
+                since,
+                title,
+                explanation,
+                newUrgency == Urgency.NONE && needsAttention() ? "" : remedy,
+                downVms,
+                unprotectedVms,
+                true);
+    }
+
+    public Concern withText(String newTitle, String newExplanation) {
+        return new Concern(
+                id,
+                kind,
+                urgency,
+                since,
+                newTitle,
+                newExplanation,
+                remedy,
+                downVms,
+                unprotectedVms,
+                planned);
+    }
+
+    public List<VmName> affectedVms() {
+        return Stream.concat(downVms.stream(), unprotectedVms.stream()).toList();
     }
 
     /** Returns a concern that needs attention but affects no VM. */
@@ -98,7 +151,7 @@ public record Concern(
      */
     public static Concern drillInProgress(ServerName server) {
         return new Concern(
-                "drilling/" + server,
+                DRILL_ID_PREFIX + server,
                 Kind.DRILL,
                 Urgency.NONE,
                 Optional.empty(),
@@ -106,6 +159,7 @@ public record Concern(
                 "The server is isolated for one minute and then rejoins automatically.",
                 "",
                 List.of(),
-                List.of());
+                List.of(),
+                true);
     }
 }

@@ -47,7 +47,8 @@ final class Concerns {
                                             || ReplicaIds.isDownOrFailingOver(vm))
                             .toList();
             affectedVms.forEach(vm -> explainedVms.add(vmName(vm)));
-            concerns.add(cause.toConcern(affectedVms, conditions, view));
+            concerns.add(
+                    cause.withFailoversOf(cluster.vms()).toConcern(affectedVms, conditions, view));
         }
         var unexplainedVms =
                 impairedVms.stream().filter(vm -> !explainedVms.contains(vmName(vm))).toList();
@@ -55,11 +56,12 @@ final class Concerns {
         cluster.failingBackups().forEach(plan -> concerns.add(BackupConcern.of(plan, conditions)));
         concerns.addAll(SpeedRequirements.withoutExplainedLinks(cluster.notices(), concerns));
         concerns.addAll(VmConcerns.libvirtEditConcerns(cluster.vms(), view));
+        VmConcerns.unsafeCpuFlagConcern(cluster.vms(), view).ifPresent(concerns::add);
         RebalancePlanner.antiAffinityConcern(cluster).ifPresent(concerns::add);
         cluster.vms().stream()
                 .filter(vm -> conditions.get(vmName(vm)) == VmCondition.STOPPING)
                 .forEach(vm -> concerns.add(VmConcerns.shutdownConcern(vm, view)));
-        return concerns.stream().sorted(WORST_FIRST).toList();
+        return concerns.stream().map(new PlannedWork(cluster)::mark).sorted(WORST_FIRST).toList();
     }
 
     private static boolean isImpaired(VmCondition condition) {
@@ -118,7 +120,7 @@ final class Concerns {
                                 "The API does not require authentication",
                                 "Anyone who can reach the API (on %s) can stop or delete any VM without a token."
                                         .formatted(String.join(", ", nodeNames)),
-                                "Create a user with belay user add, or set belay.http.token-file.",
+                                "As root on a server, create the first user with belay user add, or set belay.http.token-file.",
                                 view -> view,
                                 Optional.empty()));
     }

@@ -98,6 +98,13 @@ public final class FailureForecaster {
                         .isPresent();
     }
 
+    private static boolean endsWith(ObservedNode failedNode, Present vmState) {
+        return !(vmState instanceof Lockstep)
+                && ReplicaIds.current(vmState)
+                        .filter(replica -> !replica.server().equals(failedNode.name()))
+                        .isEmpty();
+    }
+
     private static List<VmForecast> pausedVmForecasts(ObservedNode node, ObservedCluster cluster) {
         return cluster.vms().stream()
                 .filter(vmState -> vmState.vm().shouldRun())
@@ -105,7 +112,7 @@ public final class FailureForecaster {
                 .map(vmState ->
                         new VmForecast(
                                 vmState.name(),
-                                Outcome.PAUSES,
+                                endsWith(node, vmState) ? Outcome.STAYS_DOWN : Outcome.PAUSES,
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),

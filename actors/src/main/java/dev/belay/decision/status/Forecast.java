@@ -5,6 +5,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -20,6 +21,9 @@ public record Forecast(
         @WireName("why") String explanation,
         @WireName("fates") List<VmForecast> vmForecasts) {
     private static final String NO_DOWNTIME = "no VM downtime";
+    private static final String ALL_PAUSE = "all VMs pause";
+    private static final String ALL_DOWN = "all VMs stay down, without quorum";
+    private static final String NO_QUORUM = "quorum is lost";
 
     public Forecast {
         vmForecasts = List.copyOf(vmForecasts);
@@ -28,13 +32,14 @@ public record Forecast(
     /**
      * Returns a copy that lists only the VMs that the user may see. The outcomes are not
      * recalculated, so they still account for the memory that hidden VMs would use. The summary is
-     * rebuilt, unless all VMs would pause.
+     * rebuilt, unless quorum would be lost.
      */
     public Forecast restrictedTo(Predicate<VmName> isVisible) {
         var visible =
                 vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();
         boolean summaryDependsOnVms =
-                !vmForecasts.isEmpty() && vmForecasts.getFirst().outcome() != Outcome.PAUSES;
+                !vmForecasts.isEmpty()
+                        && !Set.of(ALL_PAUSE, ALL_DOWN, NO_QUORUM).contains(shortSummary);
         return summaryDependsOnVms
                 ? of(server, visible)
                 : new Forecast(server, summary, shortSummary, explanation, visible);
@@ -50,14 +55,22 @@ public record Forecast(
             String explanation,
             List<VmForecast> vmForecasts,
             boolean someVmsKeepRunning) {
+        long downCount =
+                vmForecasts.stream()
+                        .filter(forecast -> forecast.outcome() == Outcome.STAYS_DOWN)
+                        .count();
         var effect =
                 someVmsKeepRunning
                         ? "only VMs with a single disk copy keep running"
-                        : "all VMs pause";
+                        : downCount == 0
+                                ? ALL_PAUSE
+                                : downCount == vmForecasts.size()
+                                        ? ALL_DOWN
+                                        : "its VMs stay down, and all others pause";
         return new Forecast(
                 server,
                 "If %s fails now, %s".formatted(server, effect),
-                someVmsKeepRunning ? "quorum is lost" : effect,
+                effect.equals(ALL_PAUSE) || effect.equals(ALL_DOWN) ? effect : NO_QUORUM,
                 explanation,
                 vmForecasts);
     }

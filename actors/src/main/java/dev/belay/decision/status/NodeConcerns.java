@@ -123,7 +123,7 @@ final class NodeConcerns {
                     addStatusCause(
                             Urgency.NOW,
                             "Server %s is unreachable, and its VMs cannot fail over",
-                            "Bring the server back online, or repair its network. If it is powered off for good, have it fenced: belay server confirm-off %s --yes-i-checked"
+                            "Bring the server back online, or repair its network. If it is powered off for good, have it fenced: belay server confirm-off %s --yes-i-checked --seen out-of-reach"
                                     .formatted(name),
                             this::withNodeRecovered);
             case FENCING ->

@@ -2,6 +2,7 @@ package dev.belay.decision.status;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.decision.Failover;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
@@ -19,12 +20,15 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.ProtectionLevel;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -46,6 +50,10 @@ record RootCause(
         UnaryOperator<ClusterView> simulateFix,
         Optional<ServerName> lostServer) {
     private static final int MAX_EXPLAINED_VMS = 3;
+    private static final int MAX_NAMED_VMS = 100;
+
+    /** A takeover can begin this long before its server counts as fenced. */
+    private static final Duration FENCING_TIME = Duration.ofSeconds(30);
 
     /**
      * Returns the VMs that would benefit if this problem were fixed. A quorum problem ({@code
@@ -64,6 +72,56 @@ record RootCause(
                                         .isPresent()
                                 || (fixChangesView && wouldImprove(state, fixedView)))
                 .toList();
+    }
+
+    /** Names the VMs that have left the lost server, since a recovered VM is no longer affected. */
+    RootCause withFailoversOf(List<Present> vms) {
+        var moved =
+                vms.stream()
+                        .filter(state ->
+                                state.vm().failoverReports().stream()
+                                        .anyMatch(report ->
+                                                lostServer
+                                                        .filter(server ->
+                                                                followsLoss(report, server, since))
+                                                        .isPresent()))
+                        .collect(
+                                Collectors.partitioningBy(
+                                        state -> state.spec().level() == ProtectionLevel.SYSTEM,
+                                        Collectors.mapping(Present::name, Collectors.toList())));
+        var text =
+                listed(" Rebooted on another server: %s.", moved.getOrDefault(false, List.of()))
+                        + listed(
+                                " Continued on another server: %s.",
+                                moved.getOrDefault(true, List.of()));
+        return new RootCause(
+                kind,
+                subject,
+                urgency,
+                since,
+                title,
+                explanation + text,
+                remedy,
+                simulateFix,
+                lostServer);
+    }
+
+    static boolean followsLoss(Failover report, ServerName server, Optional<Instant> since) {
+        return !report.isPlanned()
+                && server.equals(report.from())
+                && report.to().filter(to -> !to.equals(report.from())).isPresent()
+                && since.filter(at -> report.startedAt().isAfter(at.minus(FENCING_TIME)))
+                        .isPresent();
+    }
+
+    private static String listed(String template, List<VmName> vms) {
+        var names = vms.stream().limit(MAX_NAMED_VMS).map(VmName::value).collect(joining(", "));
+        return vms.isEmpty()
+                ? ""
+                : template.formatted(
+                        vms.size() > MAX_NAMED_VMS
+                                ? "%s and %d more".formatted(names, vms.size() - MAX_NAMED_VMS)
+                                : names);
     }
 
     private boolean wouldImprove(Present state, ClusterView fixedView) {

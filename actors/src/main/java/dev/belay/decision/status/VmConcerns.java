@@ -7,7 +7,9 @@ import dev.belay.decision.vm.explanation.CopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmRecovery;
 import dev.belay.decision.vm.placement.StartReadiness;
+import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.FailingOver;
@@ -23,6 +25,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.CpuFlags;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -61,7 +64,7 @@ final class VmConcerns {
         var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
         var urgency = urgency(firstState);
         return new Concern(
-                "vm/" + names.getFirst(),
+                Concern.VM_ID_PREFIX + names.getFirst(),
                 Kind.VM,
                 urgency,
                 firstState.vm().problem().map(Vm.Problem::since),
@@ -105,6 +108,46 @@ final class VmConcerns {
                 .toList();
     }
 
+    /** Raises no alert, because the server's kernel may have the fix. */
+    static Optional<Concern> unsafeCpuFlagConcern(Collection<Present> vms, ClusterView view) {
+        var names =
+                vms.stream()
+                        .filter(state ->
+                                state.spec()
+                                        .hardware()
+                                        .cpuFlagsOrEmpty()
+                                        .contains(CpuFlags.UNSAFE_ON_AMD))
+                        .filter(state ->
+                                view.servers().stream()
+                                        .anyMatch(server ->
+                                                state.spec().placement().allows(server.name())
+                                                        && server.qemu()
+                                                                .filter(qemu ->
+                                                                        qemu.cpu()
+                                                                                .vendor()
+                                                                                .equals(
+                                                                                        "AuthenticAMD"))
+                                                                .isPresent()))
+                        .map(Present::name)
+                        .toList();
+        return names.stream()
+                .findFirst()
+                .map(first ->
+                        new Concern(
+                                "cpu-flags/cluster",
+                                Kind.VM,
+                                Urgency.NONE,
+                                Optional.empty(),
+                                "%s can corrupt memory on AMD servers"
+                                        .formatted(CpuFlags.UNSAFE_ON_AMD),
+                                "Belay found this CPU flag in %s. It is unsafe on EPYC Milan and Turin, unless the kernel has the fix that windows.md names."
+                                        .formatted(Phrases.joinNames(names)),
+                                "List the VM's other flags in cpuFlags, and reboot it. See its flags: belay vm show "
+                                        + first,
+                                List.of(),
+                                List.of()));
+    }
+
     static Concern shutdownConcern(Present state, ClusterView view) {
         var name = state.name();
         return new Concern(
@@ -136,6 +179,9 @@ final class VmConcerns {
     /** GoingSolo means that a pair member is dropping its peer. */
     private static Urgency urgency(Present state) {
         var vm = state.vm();
+        if (HealthRestarts.staysDown(vm) && !ReplicaIds.isDownOrFailingOver(state)) {
+            return Urgency.NOW;
+        }
         return switch (state) {
             case Waiting waiting -> waiting.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
             case BackingOff _ ->

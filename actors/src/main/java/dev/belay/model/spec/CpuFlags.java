@@ -24,6 +24,9 @@ public final class CpuFlags {
     public static final List<String> HYPER_V =
             List.of("hv-vpindex", "hv-runtime", "hv-tlbflush", "hv-ipi", "hv-synic", "hv-stimer");
 
+    /** On AMD's Milan and Turin, a bug in KVM lets this flag corrupt the guest's memory. */
+    public static final String UNSAFE_ON_AMD = "hv-tlbflush";
+
     private static final List<String> OPT_IN =
             List.of("pdpe1gb", "rdrand", "rdseed", "rdtscp", "sha-ni", "smap", "smep");
 

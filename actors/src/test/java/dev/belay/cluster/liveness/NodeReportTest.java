@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import dev.belay.decision.status.Concern;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
@@ -33,5 +34,12 @@ class NodeReportTest {
         }
         assertThat(NodeReport.parse("belay/1 refused expected 'look'")).isEmpty();
         assertThat(NodeReport.parse("belay/1 report UNKNOWN")).isEmpty();
+    }
+
+    @Test
+    void carriesSentAlertsApartFromConcerns() {
+        var report = new NodeReport("", false, List.of(), Set.of("server/alpha", "vm/web"));
+
+        assertThat(NodeReport.parse(report.toLine())).contains(report);
     }
 }

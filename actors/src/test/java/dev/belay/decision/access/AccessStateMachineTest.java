@@ -218,4 +218,11 @@ class AccessStateMachineTest {
 
         assertThat(accounts.toString()).contains("ada").doesNotContain("hash of");
     }
+
+    @Test
+    void tokenCannotTakeNameOfInvitedUser() {
+        submit(new AccessInput.AddUser("ada", VIEWER, hash("invitation")));
+
+        assertThat(issueToken("ada", Duration.ofDays(1))).hasValue(Reason.EXISTS);
+    }
 }

@@ -5,13 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests when a {@link Concern} (a problem in the cluster) causes an alert. Only one node, the
@@ -29,6 +33,7 @@ class AlertTrackerTest {
         private Optional<Alert.Transition> outcomeOfVanishedConcern =
                 Optional.of(Alert.Transition.RESOLVED);
         private Instant now = START;
+        private List<ServerName> reachable = List.of();
         private final List<String> sentTitles = new ArrayList<>();
         private final List<String> sentIncidentKeys = new ArrayList<>();
 
@@ -40,7 +45,8 @@ class AlertTrackerTest {
                                 List.of(concerns),
                                 _ -> outcomeOfVanishedConcern,
                                 now,
-                                isSender ? AlertTracker.SenderRole.SENDER : nonSenderRole);
+                                isSender ? AlertTracker.SenderRole.SENDER : nonSenderRole,
+                                new AlertTracker.Nodes(new ServerName("self"), reachable));
                 tracker = update.next();
                 update.alerts().forEach(alert -> sentTitles.add(alert.title()));
                 update.alerts()
@@ -252,5 +258,87 @@ class AlertTrackerTest {
                         List.of(),
                         web));
         assertThat(node.sentTitles).containsExactly("down", "Resolved: down");
+    }
+
+    @Test
+    void senderResolvesItsAlertAfterLosingThatRole() {
+        var node = new SimulatedNode();
+        node.runFor(Duration.ofMinutes(1), true, SERVER_LOST);
+        node.runFor(Duration.ofMinutes(1), false);
+
+        assertThat(node.sentTitles)
+                .containsExactly("server/alpha is lost", "Resolved: server/alpha is lost");
+    }
+
+    @Test
+    void noticeAboutVmIsSentOnce() {
+        var notice = Concern.notice("restarted/web", Kind.VM, "web was restarted", "", "");
+        var node = new SimulatedNode();
+        node.runFor(Duration.ofMinutes(15), true, notice);
+        node.runFor(Duration.ofMinutes(1), true);
+
+        assertThat(node.sentTitles)
+                .containsExactly("web was restarted", "Resolved: web was restarted");
+    }
+
+    @Test
+    void plannedWorkAlertsOnlyIfServerStaysAway() {
+        var node = new SimulatedNode();
+        node.runFor(Duration.ofHours(5), true, SERVER_LOST.asPlanned(Urgency.NONE));
+        node.runFor(Duration.ofMinutes(9), true, SERVER_LOST.asPlanned(Urgency.SOON));
+        assertThat(node.sentTitles).isEmpty();
+
+        node.runFor(Duration.ofMinutes(2), true, SERVER_LOST.asPlanned(Urgency.SOON));
+        assertThat(node.sentTitles).hasSize(1);
+    }
+
+    @Test
+    void momentOfUrgencyAfterLongSyncIsNoAlert() {
+        var node = new SimulatedNode();
+        node.runFor(
+                Duration.ofMinutes(1),
+                true,
+                concern("server/alpha", Urgency.NONE, Optional.empty()));
+        node.runFor(Duration.ofSeconds(2), true, SERVER_LOST);
+        node.runFor(Duration.ofMinutes(1), true);
+
+        assertThat(node.sentTitles).isEmpty();
+    }
+
+    @Test
+    void resyncBelongsToServersFailure() {
+        var node = new SimulatedNode();
+        node.outcomeOfVanishedConcern = Optional.empty();
+        node.runFor(Duration.ofMinutes(1), true, SERVER_LOST);
+        node.runFor(
+                Duration.ofHours(3),
+                true,
+                new Concern(
+                        "vm/web",
+                        Kind.VM,
+                        Urgency.NONE,
+                        Optional.empty(),
+                        "web is syncing",
+                        "",
+                        "",
+                        List.of(),
+                        SERVER_LOST.unprotectedVms()));
+
+        assertThat(node.sentTitles).containsExactly("server/alpha is lost");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void nextSenderResolvesAnAlertOnlyIfItsSenderIsGone(boolean isGone) {
+        var sender = new ServerName("witness");
+        var node = new SimulatedNode();
+        node.runFor(Duration.ofMinutes(5), false, SERVER_LOST);
+        node.tracker = node.tracker.withSender(sender, Set.of(SERVER_LOST.id()));
+        node.reachable = isGone ? List.of() : List.of(sender);
+
+        node.runFor(Duration.ofMinutes(5), true);
+
+        assertThat(node.sentTitles).hasSize(isGone ? 1 : 0);
+        assertThat(node.tracker.trackedIds()).isEmpty();
     }
 }

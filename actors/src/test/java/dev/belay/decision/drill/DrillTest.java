@@ -16,10 +16,14 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.belay.decision.drill.Drill.Stage;
 import dev.belay.decision.status.ObservedClusterBuilder;
 import dev.belay.decision.status.VmForecast.Outcome;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.DesiredState;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.HealthCheck;
+import dev.belay.model.spec.HealthVerdict;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -167,5 +171,62 @@ class DrillTest {
                 .hasValueSatisfying(reason -> assertThat(reason).contains("gamma offline"));
         assertThat(refusalReason(new ObservedClusterBuilder().withFencedServer(ALPHA)))
                 .hasValueSatisfying(reason -> assertThat(reason).contains("a server that is up"));
+    }
+
+    @Test
+    void waitsForBootingGuestAndJudgesItByItsHealthCheck() {
+        var check =
+                new HealthCheck(
+                        HealthCheck.Type.AGENT,
+                        Optional.empty(),
+                        Optional.empty(),
+                        20,
+                        600,
+                        false,
+                        1);
+        var spec = sharedDiskVm("web", BETA, 1024, 0).spec().withHealthCheck(Optional.of(check));
+        var booting =
+                Vm.create(spec, DesiredState.RUNNING, EPOCH_8).withBootingSince(Optional.of(NOW));
+        var verdict =
+                new HealthVerdict(
+                        HealthVerdict.Kind.FAILED_BOOT,
+                        check.type(),
+                        Optional.empty(),
+                        Optional.empty(),
+                        600);
+        var failing =
+                booting.withProblem(
+                        Optional.of(new Vm.Problem(NOW, "no answer", Optional.of(verdict))));
+
+        var waiting =
+                startDrill()
+                        .update(
+                                clusterWithWeb(booting).withFencedServer(ALPHA).build(),
+                                false,
+                                false)
+                        .update(clusterWithWeb(booting).build(), true, false);
+
+        assertThat(waiting.stage()).isEqualTo(Stage.REJOINING);
+        assertThat(waiting.bootAllowance(clusterWithWeb(booting).build())).hasSeconds(600);
+        assertThat(
+                        waiting.update(
+                                        clusterWithWeb(booting.withPassedCheck(Optional.of(check)))
+                                                .build(),
+                                        true,
+                                        false)
+                                .summary())
+                .contains("went as predicted");
+        assertThat(waiting.update(clusterWithWeb(failing).build(), true, false).summary())
+                .contains("not go as predicted for web");
+    }
+
+    private static ObservedClusterBuilder clusterWithWeb(Vm web) {
+        var replica = ((Running) sharedDiskVm("web", BETA, 1024, 0)).replicaId();
+        return new ObservedClusterBuilder()
+                .withVms(
+                        new Running(web, replica),
+                        sharedDiskVm("shop", BETA, 1024, 0),
+                        LOCKSTEP_VM_AFTER_TAKEOVER,
+                        sharedDiskVm("db", BETA, 1024, 0));
     }
 }

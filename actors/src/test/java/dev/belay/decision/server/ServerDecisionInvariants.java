@@ -98,7 +98,7 @@ public final class ServerDecisionInvariants {
                     isPoweredOff && fencedIncarnation.equals(incarnation);
             case ServerInput.SignedOff(var signedOffIncarnation) ->
                     signedOffIncarnation.equals(incarnation);
-            case ServerInput.ConfirmOff(var confirmedIncarnation, var isReachable) ->
+            case ServerInput.ConfirmOff(var confirmedIncarnation, var isReachable, _) ->
                     !isReachable && confirmedIncarnation.equals(incarnation);
             case ServerInput.Join join ->
                     join.cleanedUp() && join.lastIncarnation().equals(incarnation);

@@ -32,6 +32,7 @@ import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -290,5 +291,38 @@ class ServerFencingProofTest {
                         decideAccepted(emptyServer, new ServerInput.Reserve(WEB, EPOCH_7, 4096))
                                 .events())
                 .containsExactly(new ServerEvent.MemoryReserved(NOW, WEB, EPOCH_7, 4096));
+    }
+
+    @Test
+    void lateConfirmationOfUnfencedServerIsNoProof() {
+        assertThat(decide(FENCED, new ServerInput.ConfirmOff(INCARNATION_2, false, true)))
+                .isInstanceOf(Ignored.class);
+    }
+
+    @Test
+    void callsFenceAgentAgainOnlyWhileSilentServersVmsWaitForIt() {
+        Function<ServerInput.FencingMode, ServerInput> lost =
+                mode -> new ServerInput.Lost(INCARNATION_2, List.of(), 1, 3, true, false, mode, 1);
+        var needsPowerOff = lost.apply(ServerInput.FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY);
+
+        assertThat(decideAccepted(FENCED, needsPowerOff).actions())
+                .containsExactly(new ServerAction.CallFenceAgent(ALPHA, INCARNATION_2));
+        assertThat(decide(fencedBy(FencingProof.Kind.AGENT), needsPowerOff))
+                .isInstanceOf(Ignored.class);
+        assertThat(decide(FENCED, lost.apply(ServerInput.FencingMode.AFTER_LEASE_EXPIRY)))
+                .isInstanceOf(Ignored.class);
+        assertThat(decide(FENCED, lost.apply(ServerInput.FencingMode.IMMEDIATE)))
+                .isInstanceOf(Ignored.class);
+    }
+
+    @Test
+    void shutdownBeginsMaintenanceOnlyWhileItLasts() {
+        var live = new ServerState.Live(SERVER, Map.of(), FailureHistory.NONE, Optional.empty());
+        var ofThisBoot = new ServerInput.BeginMaintenance(false, Optional.of("boot-b"));
+
+        assertThat(decideAccepted(live, ofThisBoot).events()).hasSize(1);
+        assertThat(decide(FENCED, ofThisBoot)).isInstanceOf(Ignored.class);
+        assertThat(decide(live, new ServerInput.BeginMaintenance(false, Optional.of("boot-a"))))
+                .isInstanceOf(Ignored.class);
     }
 }

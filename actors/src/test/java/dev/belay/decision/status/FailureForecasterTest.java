@@ -142,4 +142,18 @@ class FailureForecasterTest {
                                 .summary())
                 .contains("alpha", "already down");
     }
+
+    @Test
+    void vmsOfTheFailingServerStayDownWhenQuorumWouldBeLost() {
+        var forecast =
+                new ObservedClusterBuilder()
+                        .withVms(sharedDiskVm("web", ALPHA, 1024, 0))
+                        .withFencedServer(GAMMA)
+                        .forecastLossOf(ALPHA);
+
+        assertThat(forecast.summary()).contains("all VMs stay down").doesNotContain("pause");
+        assertThat(forecast.vmForecasts())
+                .extracting(VmForecast::outcome)
+                .containsExactly(Outcome.STAYS_DOWN);
+    }
 }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
@@ -269,16 +270,32 @@ public final class ServerCommand extends ApiCommand {
                             required = true,
                             description =
                                     "Confirm that you have personally checked that the server is off")
-                    boolean userConfirmed) {
+                    boolean userConfirmed,
+            @Option(
+                            names = "--seen",
+                            paramLabel = "<state>",
+                            description =
+                                    "The server's state when you checked it. With any but fenced, the command only begins the fencing, and is safe to repeat. Default: its current state")
+                    Optional<String> seenState) {
         return connection.run(session -> {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
-            var response = session.client().post(ApiPaths.server(name) + "/confirm-off", body);
+            var current = session.client().get(ApiPaths.server(name)).body();
+            body.put("state", seenState.orElse(current.path("state").asText()))
+                    .put("incarnation", current.path("incarnation").asInt());
+            var response = postConfirmation(session, name, body, current.path("state").asText());
             printServerState(session, response);
             if (!session.isJsonOutput()
                     && !response.body().path("state").asText().equals("fenced")) {
                 session.println(
-                        "Check 'belay status' in a few seconds. A VM that can run without a lease needs a second confirmation once %s is fenced."
+                        "Check 'belay status' in a few seconds. A VM that can run without a lease needs a second confirmation once %s is fenced, with --seen fenced."
+                                .formatted(name));
+            }
+            if (!session.isJsonOutput()
+                    && current.path("state").asText().equals("fenced")
+                    && !seenState.orElse("fenced").equals("fenced")) {
+                session.println(
+                        "Nothing more was confirmed, because %s is fenced by now. If a VM still waits, check the server again and use --seen fenced."
                                 .formatted(name));
             }
         });
@@ -298,6 +315,22 @@ public final class ServerCommand extends ApiCommand {
                 session.println("Now start the node. It will catch up automatically.");
             }
         });
+    }
+
+    /** Belay 0.4.0 rejects the state, so this command compares it instead. */
+    private static Response postConfirmation(
+            Session session, String name, ObjectNode body, String currentState)
+            throws InterruptedException {
+        var path = ApiPaths.server(name) + "/confirm-off";
+        try {
+            return session.client().post(path, body);
+        } catch (CliException e) {
+            if (!e.invalidFields().contains("incarnation")
+                    || !body.path("state").asText().equals(currentState)) {
+                throw e;
+            }
+            return session.client().post(path, body.retain("confirm"));
+        }
     }
 
     private static void printServerState(Session session, Response response) {

@@ -31,9 +31,17 @@ final class FailoverTimeline {
                                         ? "Planned migration"
                                         : "Failover " + failover.path("number").asInt(),
                                 describeServers(failover),
-                                totalMillis.isNull()
-                                        ? "in progress"
-                                        : formatSeconds(totalMillis.asLong()) + " in total"));
+                                switch (failover.path("guest").asText()) {
+                                    case "BOOTING" -> "its guest is booting";
+                                    case "FAILING" -> "its guest did not pass its health check";
+                                    case "UNKNOWN" ->
+                                            "its guest was not seen to pass its health check";
+                                    default ->
+                                            totalMillis.isNull()
+                                                    ? "in progress"
+                                                    : formatSeconds(totalMillis.asLong())
+                                                            + " in total";
+                                }));
         out.println("  start  " + parseTimestamp(failover.path("startedAt").asText()));
         out.println("  cause  " + failover.path("cause").asText());
         var steps = failover.path("steps");

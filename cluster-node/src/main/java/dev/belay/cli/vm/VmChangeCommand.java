@@ -57,6 +57,8 @@ final class VmChangeCommand extends VmSubcommand {
 
     @Mixin private DeviceOptions devices = new DeviceOptions();
 
+    @Mixin private HealthCheckOptions health = new HealthCheckOptions();
+
     @Option(
             names = "--guest-agent",
             negatable = true,
@@ -117,7 +119,7 @@ final class VmChangeCommand extends VmSubcommand {
     @Override
     public Integer call() {
         var fields = changedFields();
-        boolean hasFields = !fields.isEmpty() || devices.isAnySet();
+        boolean hasFields = !fields.isEmpty() || devices.isAnySet() || health.isGiven();
         if (fromLibvirt || discardsPending) {
             if (name.isEmpty()
                     || specFile.isPresent()
@@ -155,6 +157,14 @@ final class VmChangeCommand extends VmSubcommand {
                     "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
         }
         return run(session -> {
+            if (health.isGiven()) {
+                health.addTo(
+                        fields,
+                        session.client()
+                                .get(ApiPaths.vm(name.orElseThrow()))
+                                .body()
+                                .path("healthCheck"));
+            }
             var content =
                     specFile.isPresent()
                             ? SpecFile.read(specFile.get())

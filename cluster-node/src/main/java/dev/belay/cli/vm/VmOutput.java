@@ -156,7 +156,11 @@ final class VmOutput {
         var syncNote =
                 status.state().equals("Raising") ? " The sync continues in the background." : "";
         return "%s: %s. %s%s"
-                .formatted(status.name(), status.state(), status.explanation(), syncNote);
+                .formatted(
+                        status.name(),
+                        status.state(),
+                        status.explanation(),
+                        syncNote + healthNote(vm));
     }
 
     /** Prints a line for each VM that has a problem or whose state may be stale. */
@@ -169,11 +173,24 @@ final class VmOutput {
                 var reason = vm.path(isStale ? "explanation" : "trouble").asText();
                 session.println(vm.path("name").asText() + ": " + reason);
             }
+            if (vm.path("healthState").asText().equals("BOOTING")) {
+                session.println(
+                        vm.path("name").asText()
+                                + ": booting; its health check has not passed yet");
+            }
             if (vm.has("pending")) {
                 session.println(
                         "%s: pending until the next start: %s"
                                 .formatted(vm.path("name").asText(), pendingChanges(vm)));
             }
         }
+    }
+
+    private static String healthNote(JsonNode vm) {
+        return switch (vm.path("healthState").asText()) {
+            case "BOOTING" -> " Its guest is booting, and has not passed its health check yet.";
+            case "PASSING" -> " Its health check is passing.";
+            default -> "";
+        };
     }
 }

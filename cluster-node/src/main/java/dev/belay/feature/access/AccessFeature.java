@@ -17,6 +17,8 @@ import java.util.List;
 public final class AccessFeature {
     private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofSeconds(5);
 
+    private static final Duration DIRECTORY_CHECK_INTERVAL = Duration.ofMinutes(2);
+
     private AccessFeature() {}
 
     public static Feature of(NodeContext node, AccountCache accounts) {
@@ -35,6 +37,8 @@ public final class AccessFeature {
                         CERTIFICATE_CHECK_INTERVAL,
                         () -> CERTIFICATE_CHECK_INTERVAL,
                         () -> certificate.ifPresent(RenewableCertificate::reload)),
+                new DirectoryRecheck(node.reader(), accounts)
+                        .task(DIRECTORY_CHECK_INTERVAL, node.journal()::isLeader),
                 new PeriodicTask("known-accounts", "record that accounts exist", accounts::refresh),
                 new PeriodicTask(
                         "revoked-sessions",

@@ -48,12 +48,15 @@ final class DirectoryLogin {
         }
         var permissions =
                 switch (verdict) {
-                    case LdapClient.Refused(var cause) -> throw refuse(name, address, cause);
+                    case LdapClient.Refused(var cause) ->
+                            throw refuse(
+                                    name, !cause.equals(LdapClient.NO_SUCH_USER), address, cause);
                     case LdapClient.Member member ->
                             member.permissions()
                                     .orElseThrow(() ->
                                             refuse(
                                                     name,
+                                                    true,
                                                     address,
                                                     "none of the user's groups has a role"));
                 };
@@ -62,8 +65,12 @@ final class DirectoryLogin {
     }
 
     private ProblemException refuse(String name, String address, String cause) {
-        // The name may be a password that was typed into the wrong field.
-        LOG.info("a directory login from {} was refused: {}", address, cause);
+        return refuse(name, false, address, cause);
+    }
+
+    private ProblemException refuse(String name, boolean isKnown, String address, String cause) {
+        // An unknown name may be a password that was typed into the wrong field.
+        LoginCheck.logRefusal(isKnown ? name : LoginCheck.UNKNOWN_USER, address, cause);
         throttle.onFailure(name, false, address);
         return new ProblemException(
                 Code.UNAUTHORIZED,

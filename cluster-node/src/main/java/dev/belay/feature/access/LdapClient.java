@@ -23,18 +23,21 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import javax.net.SocketFactory;
 
 /** Asks one server of a directory, always over TLS. */
 final class LdapClient {
     private static final int MAX_GROUP_DEPTH = 10;
+    static final String NO_SUCH_USER = "no such user";
+    private static final long ACCOUNT_DISABLED = 2;
+    private static final Instant WINDOWS_EPOCH = Instant.parse("1601-01-01T00:00:00Z");
 
     /** Active Directory reports all of these as invalid credentials, and adds a code. */
     private static final Map<String, String> ACCOUNT_PROBLEMS =
@@ -156,14 +159,28 @@ final class LdapClient {
 
     private Verdict find(String user, Optional<String> password) throws LDAPException {
         var attribute = directory.userAttribute();
-        var entries = search(Filter.createEqualityFilter(attribute, user), attribute);
+        var entries =
+                search(
+                        Filter.createEqualityFilter(attribute, user),
+                        attribute,
+                        "userAccountControl",
+                        "accountExpires",
+                        "nsAccountLock",
+                        "pwdAccountLockedTime");
         if (entries.size() != 1) {
-            return new Refused(entries.isEmpty() ? "no such user" : "several users have this name");
+            return new Refused(
+                    entries.isEmpty()
+                            ? NO_SUCH_USER
+                            : "several users have this name: %s and %s. Narrow baseDn"
+                                    .formatted(entries.getFirst().getDN(), entries.get(1).getDN()));
         }
         var entry = entries.getFirst();
         // A directory also matches other spellings, which must not become further accounts.
         if (!user.equalsIgnoreCase(entry.getAttributeValue(attribute))) {
             return new Refused("the directory spells this name differently");
+        }
+        if (password.isEmpty() && isDisabled(entry)) {
+            return new Refused("the account is disabled or has expired");
         }
         var groups = groupsOf(entry.getParsedDN());
         var permissions = directory.permissionsOf(group -> contains(groups, group));
@@ -187,14 +204,14 @@ final class LdapClient {
         var groups = new HashSet<DN>();
         var members = List.of(user);
         for (int depth = 0; depth < MAX_GROUP_DEPTH && !members.isEmpty(); depth++) {
+            // Active Directory does not index uniqueMember, but it does index the class.
             var filters =
-                    members.stream()
-                            .flatMap(member ->
-                                    Stream.of("member", "uniqueMember")
-                                            .map(attribute ->
-                                                    Filter.createEqualityFilter(
-                                                            attribute, member.toString())))
-                            .toList();
+                    List.of(
+                            anyOf("member", members),
+                            Filter.createANDFilter(
+                                    Filter.createEqualityFilter(
+                                            "objectClass", "groupOfUniqueNames"),
+                                    anyOf("uniqueMember", members)));
             var found = new ArrayList<DN>();
             for (var entry : search(Filter.createORFilter(filters), SearchRequest.NO_ATTRIBUTES)) {
                 if (groups.add(entry.getParsedDN())) {
@@ -206,8 +223,28 @@ final class LdapClient {
         return groups;
     }
 
-    private List<SearchResultEntry> search(Filter filter, String attribute) throws LDAPException {
-        var result = connection.search(directory.baseDn(), SearchScope.SUB, filter, attribute);
+    private static Filter anyOf(String attribute, List<DN> values) {
+        return Filter.createORFilter(
+                values.stream()
+                        .map(value -> Filter.createEqualityFilter(attribute, value.toString()))
+                        .toList());
+    }
+
+    /** A temporary lockout does not count, because anybody can cause one. */
+    private static boolean isDisabled(SearchResultEntry entry) {
+        var flags = entry.getAttributeValueAsLong("userAccountControl");
+        var expiry = entry.getAttributeValueAsLong("accountExpires");
+        return (flags != null && (flags & ACCOUNT_DISABLED) != 0)
+                || (expiry != null
+                        && expiry > 0
+                        && WINDOWS_EPOCH.plusSeconds(expiry / 10_000_000).isBefore(Instant.now()))
+                || "true".equalsIgnoreCase(entry.getAttributeValue("nsAccountLock"))
+                || "000001010000Z".equals(entry.getAttributeValue("pwdAccountLockedTime"));
+    }
+
+    private List<SearchResultEntry> search(Filter filter, String... attributes)
+            throws LDAPException {
+        var result = connection.search(directory.baseDn(), SearchScope.SUB, filter, attributes);
         return requireNonNullElse(result.getSearchEntries(), List.of());
     }
 

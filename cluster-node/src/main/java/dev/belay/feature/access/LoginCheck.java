@@ -10,13 +10,19 @@ import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.ReplyAwaiter;
+import dev.belay.input.FieldReader;
 import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Checks a local user's password and one-time code, and limits how fast they can be guessed. */
 final class LoginCheck {
     static final int MAX_CODE_LENGTH = 40;
+    static final String UNKNOWN_USER = "an unknown user";
+    private static final int MAX_CAUSE_LENGTH = 400;
+    private static final Logger LOG = LoggerFactory.getLogger(LoginCheck.class);
 
     private final ApiContext api;
     private final AccountStore accountStore;
@@ -34,6 +40,11 @@ final class LoginCheck {
         var user = accountStore.accounts().user(name);
         var storedHash = user.flatMap(User::passwordHash);
         if (!isPasswordCorrect(name, address, password, storedHash)) {
+            // An unknown name may be a password that was typed into the wrong field.
+            logRefusal(
+                    user.isPresent() ? name : UNKNOWN_USER,
+                    address,
+                    "incorrect user name or password");
             throttle.onFailure(name, user.isPresent(), address);
             throw new ProblemException(
                     Code.UNAUTHORIZED,
@@ -53,6 +64,15 @@ final class LoginCheck {
             throttle.cancelAttempt(name, address);
             throw e;
         }
+    }
+
+    /** The manual gives this format for tools such as fail2ban. */
+    static void logRefusal(String user, String address, String cause) {
+        LOG.warn(
+                "login refused from {} for {}: {}",
+                address,
+                FieldReader.toDisplayText(user),
+                FieldReader.toDisplayText(cause, MAX_CAUSE_LENGTH));
     }
 
     static void beginAttempt(LoginThrottle throttle, String name, String address) {
@@ -83,6 +103,7 @@ final class LoginCheck {
         try {
             submit(name, address, toInput(factor.get(), code.get()));
         } catch (ProblemException e) {
+            logRefusal(name, address, "the password was correct, but the code was not accepted");
             codeThrottle.onFailure(name, true, anyAddress);
             throw e;
         }

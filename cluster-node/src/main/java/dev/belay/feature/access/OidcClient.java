@@ -33,18 +33,27 @@ import com.nimbusds.openid.connect.sdk.AuthenticationRequest;
 import com.nimbusds.openid.connect.sdk.Nonce;
 import com.nimbusds.openid.connect.sdk.OIDCTokenResponse;
 import com.nimbusds.openid.connect.sdk.OIDCTokenResponseParser;
+import com.nimbusds.openid.connect.sdk.UserInfoRequest;
+import com.nimbusds.openid.connect.sdk.UserInfoResponse;
+import com.nimbusds.openid.connect.sdk.claims.ClaimsSet;
 import com.nimbusds.openid.connect.sdk.claims.IDTokenClaimsSet;
 import com.nimbusds.openid.connect.sdk.op.OIDCProviderMetadata;
+import com.nimbusds.openid.connect.sdk.token.OIDCTokens;
 import com.nimbusds.openid.connect.sdk.validators.IDTokenValidator;
 import dev.belay.decision.access.OidcProvider;
 import dev.belay.feature.access.ProviderCall.UnavailableException;
 import java.io.IOException;
 import java.net.URI;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.text.ParseException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -164,17 +173,17 @@ final class OidcClient {
     }
 
     Outcome beginDeviceLogin() throws GeneralException, IOException, UnavailableException {
-        var request =
-                authentication()
-                        .map(DeviceAuthorizationRequest.Builder::new)
-                        .orElseGet(() -> new DeviceAuthorizationRequest.Builder(clientId()))
-                        .endpointURI(
-                                requireTls(
-                                        metadata.getDeviceAuthorizationEndpointURI(),
-                                        "device logins"))
-                        .scope(scope())
-                        .build();
-        var response = DeviceAuthorizationResponse.parse(transport.send(request.toHTTPRequest()));
+        var endpoint = requireTls(metadata.getDeviceAuthorizationEndpointURI(), "device logins");
+        var response =
+                DeviceAuthorizationResponse.parse(
+                        sendForDevice(client ->
+                                client.map(DeviceAuthorizationRequest.Builder::new)
+                                        .orElseGet(() ->
+                                                new DeviceAuthorizationRequest.Builder(clientId()))
+                                        .endpointURI(endpoint)
+                                        .scope(scope())
+                                        .build()
+                                        .toHTTPRequest()));
         if (!response.indicatesSuccess()) {
             return new Refused(describe(response.toErrorResponse().getErrorObject()));
         }
@@ -190,6 +199,40 @@ final class OidcClient {
                 device.getLifetime());
     }
 
+    /**
+     * Providers disagree: Entra ID needs the client's ID in the body and refuses its secret, while
+     * others refuse the ID beside the secret.
+     */
+    private HTTPResponse sendForDevice(
+            Function<Optional<ClientAuthentication>, HTTPRequest> request)
+            throws IOException, UnavailableException {
+        if (authentication().isEmpty()) {
+            return transport.send(request.apply(Optional.empty()));
+        }
+        var withId = request.apply(authentication());
+        withId.setBody(
+                withId.getBody()
+                        + "&client_id="
+                        + URLEncoder.encode(provider.clientId(), StandardCharsets.UTF_8));
+        var first = transport.send(withId);
+        if (!refusesClient(first)) {
+            return first;
+        }
+        for (var client : List.of(Optional.<ClientAuthentication>empty(), authentication())) {
+            var response = transport.send(request.apply(client));
+            if (!refusesClient(response)) {
+                return response;
+            }
+        }
+        return first;
+    }
+
+    private static boolean refusesClient(HTTPResponse response) {
+        return !response.indicatesSuccess()
+                && Set.of("invalid_client", "invalid_request", "unauthorized_client")
+                        .contains(String.valueOf(ErrorObject.parse(response).getCode()));
+    }
+
     Outcome pollDeviceLogin(String deviceCode)
             throws GeneralException, IOException, ParseException, UnavailableException {
         return redeem(new DeviceCodeGrant(new DeviceCode(deviceCode)), Optional.empty());
@@ -198,17 +241,25 @@ final class OidcClient {
     private Outcome redeem(AuthorizationGrant grant, Optional<String> nonce)
             throws GeneralException, IOException, ParseException, UnavailableException {
         var endpoint = requireTls(metadata.getTokenEndpointURI(), "tokens");
-        var request =
-                authentication()
-                        .map(client -> new TokenRequest.Builder(endpoint, client, grant))
-                        .orElseGet(() -> new TokenRequest.Builder(endpoint, clientId(), grant))
-                        .build();
-        var response = OIDCTokenResponseParser.parse(transport.send(request.toHTTPRequest()));
+        Function<Optional<ClientAuthentication>, HTTPRequest> request =
+                authentication ->
+                        authentication
+                                .map(client -> new TokenRequest.Builder(endpoint, client, grant))
+                                .orElseGet(
+                                        () -> new TokenRequest.Builder(endpoint, clientId(), grant))
+                                .build()
+                                .toHTTPRequest();
+        var response =
+                OIDCTokenResponseParser.parse(
+                        grant instanceof DeviceCodeGrant
+                                ? sendForDevice(request)
+                                : transport.send(request.apply(authentication())));
         if (response instanceof OIDCTokenResponse tokens) {
             var idToken = tokens.getOIDCTokens().getIDToken();
             return idToken == null
                     ? new Refused("the provider sent no ID token")
-                    : verify(provider, keys(), idToken, nonce);
+                    : withUserInfo(
+                            verify(provider, keys(), idToken, nonce), tokens.getOIDCTokens());
         }
         var error = response.toErrorResponse().getErrorObject();
         return switch (String.valueOf(error.getCode())) {
@@ -216,6 +267,39 @@ final class OidcClient {
             case "slow_down" -> new Pending(true);
             default -> new Refused(describe(error));
         };
+    }
+
+    /** Some providers leave the groups out of the ID token. */
+    private Outcome withUserInfo(Outcome outcome, OIDCTokens tokens)
+            throws GeneralException, IOException, ParseException, UnavailableException {
+        if (!(outcome instanceof Identity(var user, var groups)) || !groups.isEmpty()) {
+            return outcome;
+        }
+        var claims = tokens.getIDToken().getJWTClaimsSet();
+        if (claims.getClaim("_claim_names") instanceof Map<?, ?> omitted
+                && omitted.containsKey(provider.groupsClaim())) {
+            return new Refused(
+                    "%s is in too many groups for the provider to list. Assign app roles there, and set groupsClaim: roles"
+                            .formatted(user));
+        }
+        if (metadata.getUserInfoEndpointURI() == null) {
+            return outcome;
+        }
+        var request =
+                new UserInfoRequest(
+                        requireTls(metadata.getUserInfoEndpointURI(), "user information"),
+                        tokens.getAccessToken());
+        var response = UserInfoResponse.parse(transport.send(request.toHTTPRequest()));
+        var info = response.indicatesSuccess() ? response.toSuccessResponse().getUserInfo() : null;
+        return info != null && info.getSubject().getValue().equals(claims.getSubject())
+                ? new Identity(user, groupsIn(info, provider))
+                : outcome;
+    }
+
+    private static List<String> groupsIn(ClaimsSet claims, OidcProvider provider) {
+        return Optional.ofNullable(claims.getStringListClaim(provider.groupsClaim()))
+                .orElseGet(() ->
+                        Stream.ofNullable(claims.getStringClaim(provider.groupsClaim())).toList());
     }
 
     /** What can be checked without a user. */
@@ -259,12 +343,7 @@ final class OidcClient {
                                     selector,
                                     null)
                             .validate(idToken, nonce.map(Nonce::new).orElse(null));
-            var groups =
-                    Optional.ofNullable(claims.getStringListClaim(provider.groupsClaim()))
-                            .orElseGet(() ->
-                                    Stream.ofNullable(claims.getStringClaim(provider.groupsClaim()))
-                                            .toList());
-            return new Identity(userName(claims), groups);
+            return new Identity(userName(claims), groupsIn(claims, provider));
         } catch (BadJOSEException | JOSEException e) {
             return new Refused("the ID token is invalid: " + e.getMessage());
         }

@@ -24,15 +24,13 @@ import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.model.headers.RawHeader;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Serves logins with OpenID Connect: in a browser, and by device flow for the command line. */
 public final class OidcResource implements Resource {
-    private static final Logger LOG = LoggerFactory.getLogger(OidcResource.class);
+
     private static final String COOKIE = "belay-login";
     private static final Duration ATTEMPT_LIFETIME = Duration.ofMinutes(10);
-    private static final int MAX_VALUE_LENGTH = 4000;
+    private static final int MAX_VALUE_LENGTH = 16 * 1024;
     private static final int MAX_CLIENT_NAME_LENGTH = 60;
     private static final int MAX_ADDRESSES = 1000;
     private static final ApiLimits.Rate RATE_PER_ADDRESS = new ApiLimits.Rate(2, 20);
@@ -258,10 +256,7 @@ public final class OidcResource implements Resource {
 
     private static ProblemException refuse(HttpRequest request, String cause) {
         var text = FieldReader.toDisplayText(cause, MAX_CAUSE_LENGTH);
-        LOG.info(
-                "an OpenID Connect login from {} was refused: {}",
-                Authenticator.remoteHost(request),
-                text);
+        LoginCheck.logRefusal("an OpenID Connect user", Authenticator.remoteHost(request), text);
         return new ProblemException(
                 Code.UNAUTHORIZED,
                 "The login was refused: %s.".formatted(text),

@@ -7,6 +7,7 @@ import dev.belay.decision.task.SavedActivity;
 import dev.belay.decision.task.SavedActivity.Goal;
 import dev.belay.decision.task.SavedActivity.UnfinishedActivity;
 import dev.belay.decision.task.TaskState;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
@@ -29,6 +30,8 @@ import java.util.stream.Stream;
 
 /** Describes what happens to VMs, and follows each start, stop and migration to its result. */
 final class VmActivities {
+    private static final String BOOTING = "Its guest is booting. ";
+
     private final ActivityEntries entries;
     private final Map<String, VmState> states = new TreeMap<>();
     private final Map<String, UnfinishedActivity> unfinished = new TreeMap<>();
@@ -55,6 +58,9 @@ final class VmActivities {
             } else {
                 entries.put(activity);
             }
+        }
+        if (before instanceof Present previous) {
+            followBoot(commit, previous, after);
         }
         var open = unfinished.get(name);
         if (open != null) {
@@ -263,11 +269,55 @@ final class VmActivities {
                 to.equals(report.from())
                         ? "Restart %s on %s".formatted(name, to)
                         : "Fail over %s from %s to %s".formatted(name, report.from(), to);
+        return withOutcome(activity(commit, text), report);
+    }
+
+    private static Activity withOutcome(Activity activity, Failover report) {
+        var cause = ReplyAwaiter.asSentence("Cause: " + report.cause());
         double seconds = report.duration().orElse(Duration.ZERO).toMillis() / 1000.0;
-        return activity(commit, text)
-                .withResult(
+        return report.awaitsGuest()
+                ? activity.withResult(TaskState.RUNNING, BOOTING + cause)
+                : activity.withResult(
                         TaskState.DONE,
                         String.format(Locale.ROOT, "It took %.1f s. %s", seconds, cause));
+    }
+
+    /** Completes the entry of a failover that has waited for the guest's health check. */
+    private void followBoot(Commit commit, Present before, VmState after) {
+        var reports = before.vm().failoverReports();
+        if (reports.isEmpty() || !GuestChecks.isBootingAfter(before.vm(), reports.getLast())) {
+            return;
+        }
+        var report = reports.getLast();
+        boolean hasPassed =
+                commit.find(VmEvent.GuestCheckChanged.class)
+                        .filter(VmEvent.GuestCheckChanged::hasPassed)
+                        .isPresent();
+        var guest =
+                after instanceof Present current
+                        ? GuestChecks.stateAfter(current.vm(), report).orElseThrow()
+                        : GuestChecks.State.UNKNOWN;
+        boolean hasFailed = guest == GuestChecks.State.FAILING;
+        if (!hasPassed && guest == GuestChecks.State.BOOTING) {
+            return;
+        }
+        entries.newestFirst(commit.offset())
+                .filter(entry ->
+                        entry.name().equals(commit.entityName())
+                                && entry.detail().startsWith(BOOTING))
+                .findFirst()
+                .map(entry ->
+                        hasPassed
+                                ? withOutcome(entry, report.withGuestPassed(commit.at()))
+                                : entry.withResult(
+                                        hasFailed ? TaskState.FAILED : TaskState.CANCELED,
+                                        entry.detail()
+                                                .replace(
+                                                        BOOTING,
+                                                        hasFailed
+                                                                ? "Its guest did not pass its health check. "
+                                                                : "Its guest was not seen to pass its health check. ")))
+                .ifPresent(entries::put);
     }
 
     private void begin(Activity activity, Goal goal, Optional<ServerName> target) {

@@ -87,7 +87,8 @@ public final class AlertFeature {
                                                         .stream()
                                                         .toList())
                                         .flatMap(List::stream)
-                                        .toList());
+                                        .toList(),
+                                alerts.sentConcernIds());
         var reports =
                 new NodeReports(
                         settings.nodeDirectory(), settings.livenessPorts().node(), localReport);

@@ -96,7 +96,7 @@ final class AlertService {
         this.isLeader = isLeader;
         this.clock = clock;
         deliveredAlerts = new DeliveredAlerts(dataDir);
-        tracker = AlertTracker.restore(deliveredAlerts.read());
+        tracker = deliveredAlerts.read(self);
         this.mailers = mailers;
         addChannels(transports, "");
         if (!heartbeatUrl.isEmpty()) {
@@ -228,7 +228,7 @@ final class AlertService {
             // has not caught up may only be missing the stored channels.
             if (reader.isCaughtUp() && !trackedConcernIds().isEmpty()) {
                 tracker = AlertTracker.restore(List.of());
-                deliveredAlerts.writeAsync(List.of());
+                deliveredAlerts.writeAsync(List.of(), Set.of());
             }
             return;
         }
@@ -238,7 +238,8 @@ final class AlertService {
         var concerns =
                 exclusion
                         .map(List::of)
-                        .orElseGet(() -> HealthSummary.of(cluster, conditions).concerns());
+                        .orElseGet(
+                                () -> forAlerts(HealthSummary.of(cluster, conditions).concerns()));
         var reportingNodes =
                 cluster.nodes().stream()
                         .map(ObservedNode::name)
@@ -251,6 +252,14 @@ final class AlertService {
                         reader.state(Singletons.BACKUP_PLANS),
                         reader.state(Singletons.DRILL_PLAN),
                         reportingNodes);
+        for (var node : reportingNodes) {
+            tracker =
+                    tracker.withSender(
+                            node,
+                            reader.latestReportOf(node)
+                                    .map(NodeReport::sentAlerts)
+                                    .orElse(Set.of()));
+        }
         var update =
                 tracker.update(
                         concerns,
@@ -260,7 +269,8 @@ final class AlertService {
                                                 exclusion.isEmpty()
                                                         && !isAboutUntriedChannel(concern)),
                         clock.instant(),
-                        senderRole(cluster));
+                        senderRole(cluster),
+                        new AlertTracker.Nodes(self, reachableNodes()));
         tracker = update.next();
         for (var alert : update.alerts()) {
             LOG.warn("alert: {}", alert.title());
@@ -282,7 +292,8 @@ final class AlertService {
         deliveredAlerts.writeAsync(
                 tracker.openAlerts().stream()
                         .filter(alert -> !undeliveredConcernIds.contains(alert.concern().id()))
-                        .toList());
+                        .toList(),
+                sentConcernIds());
     }
 
     /**
@@ -294,6 +305,42 @@ final class AlertService {
                 .anyMatch(channel ->
                         channel.isFirstAttemptPending()
                                 && channel.failureConcernId(self).equals(concern.id()));
+    }
+
+    /** Without quorum, this node cannot tell who has failed, so it reports only what it sees. */
+    private List<Concern> forAlerts(List<Concern> concerns) {
+        var quorumLoss =
+                concerns.stream().filter(concern -> concern.kind() == Kind.VOTES).findFirst();
+        return quorumLoss.isEmpty()
+                ? concerns
+                : Stream.concat(
+                                Stream.of(seenFromHere(quorumLoss.get())),
+                                concerns.stream().filter(concern -> concern.kind() == Kind.ALERTS))
+                        .toList();
+    }
+
+    private Concern seenFromHere(Concern quorumLoss) {
+        var silentNodes =
+                reader.nodes().stream()
+                        .filter(node -> !node.reachable() && !node.name().equals(self))
+                        .map(node -> node.name().value())
+                        .sorted()
+                        .toList();
+        var concern =
+                quorumLoss.withText(
+                        "Node %s has lost quorum".formatted(self),
+                        quorumLoss.explanation()
+                                + (silentNodes.isEmpty()
+                                        ? ""
+                                        : " It cannot reach %s."
+                                                .formatted(String.join(", ", silentNodes))));
+        return reader.state(Singletons.SHUTDOWN).keepsVmsStopped()
+                ? concern.asPlanned(concern.urgency())
+                : concern;
+    }
+
+    Set<String> sentConcernIds() {
+        return tracker.sentBy(self);
     }
 
     Set<String> trackedConcernIds() {
@@ -327,12 +374,16 @@ final class AlertService {
                         .formatted(self));
     }
 
+    private List<ServerName> reachableNodes() {
+        return reader.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList();
+    }
+
     private AlertTracker.SenderRole senderRole(ObservedCluster cluster) {
         return AlertSenderElection.senderRole(
                 self,
                 reader.isCaughtUp(),
                 isLeader.getAsBoolean(),
-                reader.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList(),
+                reachableNodes(),
                 cluster.nodes().stream()
                         .flatMap(node -> reader.latestReportOf(node.name()).stream())
                         .anyMatch(NodeReport::hasUndeliveredAlerts));

@@ -59,6 +59,9 @@ final class AlertText {
                                 ? "Not fixed, but the affected VM, node or schedule was stopped or removed. Original problem: "
                                 : "Resolved. Original problem: ")
                         + PlainText.maskControlCharacters(concern.explanation())
+                        + (concern.affectedVms().isEmpty()
+                                ? ""
+                                : "\nAffected: " + formatNames(concern.affectedVms()))
                 : Stream.of(
                                 PlainText.maskControlCharacters(concern.explanation()),
                                 labeled(

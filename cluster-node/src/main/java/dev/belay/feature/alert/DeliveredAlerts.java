@@ -2,9 +2,12 @@ package dev.belay.feature.alert;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.alert.Alert;
+import dev.belay.decision.alert.AlertTracker;
 import dev.belay.input.Mappers;
+import dev.belay.model.ServerName;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Threads;
 import java.io.IOException;
@@ -12,10 +15,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +37,8 @@ final class DeliveredAlerts {
                     .addModule(new JavaTimeModule())
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .build();
+
+    private static final String SENT_HERE = "sentHere";
 
     private final Path file;
 
@@ -55,23 +62,40 @@ final class DeliveredAlerts {
         file = dataDir.resolve("delivered-alerts.json");
     }
 
-    List<Alert> read() {
+    AlertTracker read(ServerName self) {
         try {
-            return Files.exists(file)
-                    ? List.of(JSON.readValue(file.toFile(), Alert[].class))
-                    : List.of();
+            var entries =
+                    Files.exists(file) ? JSON.readTree(file.toFile()) : JSON.createArrayNode();
+            if (!entries.isArray()) {
+                throw new IOException("expected a list");
+            }
+            // Belay 0.4.0 did not record the sender.
+            var sentHere =
+                    entries.valueStream()
+                            .filter(entry -> entry.path(SENT_HERE).asBoolean())
+                            .map(entry -> entry.at("/concern/id").asText())
+                            .collect(Collectors.toSet());
+            return AlertTracker.restore(List.of(JSON.treeToValue(entries, Alert[].class)))
+                    .withSender(self, sentHere);
         } catch (IOException e) {
             LOG.warn("cannot read {}: {}", file, e.getMessage());
-            return List.of();
+            return AlertTracker.restore(List.of());
         }
     }
 
-    void writeAsync(List<Alert> alerts) {
+    void writeAsync(List<Alert> alerts, Set<String> sentHere) {
         if (!lastWritten.equals(Optional.of(alerts))) {
             lastWritten = Optional.of(alerts);
             writer.execute(() -> {
                 try {
-                    DurableFile.write(file, JSON.writeValueAsString(alerts));
+                    var entries = JSON.createArrayNode();
+                    alerts.forEach(alert ->
+                            entries.add(
+                                    JSON.<ObjectNode>valueToTree(alert)
+                                            .put(
+                                                    SENT_HERE,
+                                                    sentHere.contains(alert.concern().id()))));
+                    DurableFile.write(file, entries.toString());
                 } catch (IOException e) {
                     LOG.warn("cannot write {}: {}", file, e.getMessage());
                 }

@@ -152,7 +152,6 @@ final class JobRunner {
         return node.reader().state(Singletons.BACKUP_JOBS).findTarget(results.job().target());
     }
 
-    /** A VM that is busy with a migration or another backup just waits, without an alert. */
     /** There is nothing to verify until the next backup. */
     private boolean isLastBackupRemoved(JobResults results, VmName vm) {
         return kind == Kind.VERIFICATION
@@ -162,6 +161,7 @@ final class JobRunner {
                         .isRemoved(vm, results.attempts(new Step(vm, Kind.BACKUP)).lastSuccess());
     }
 
+    /** A VM that is busy with a migration or another backup just waits, without an alert. */
     private boolean isReadyForBackup(VmState.Present vm) {
         return CompleteDiskCopies.isWorthTrying(vm, node.reader().view())
                 && backups.isFree(vm)

@@ -1,5 +1,6 @@
 package dev.belay.feature.drill;
 
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.status.Concern;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
@@ -9,6 +10,7 @@ import dev.belay.os.PeriodicTask;
 import java.time.Clock;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * Wires up manual and monthly drills, which test failover by temporarily isolating a server. A
@@ -34,9 +36,25 @@ public final class DrillFeature {
                         settings.self().name(),
                         runner,
                         Clock.systemUTC());
+        Supplier<List<Concern>> monitored =
+                () ->
+                        runner.serversInDrill().stream()
+                                .filter(_ -> node.reader().isCaughtUp())
+                                .map(Concern::drillInProgress)
+                                .toList();
+        node.statusSources().addConcernSource(monitored);
+        // Belay 0.4.0 would raise an alert for it.
+        node.statusSources()
+                .addOwnConcernSource(() ->
+                        node.reader().supports(ClusterFeature.PASSED_CHECKS)
+                                ? monitored.get()
+                                : List.of());
+        var marker = new DrillMarker(settings.runDir());
         node.statusSources()
                 .addConcernSource(() ->
-                        runner.serversInDrill().stream().map(Concern::drillInProgress).toList());
+                        !node.reader().isCaughtUp() && marker.isRecent()
+                                ? List.of(Concern.drillInProgress(settings.self().name()))
+                                : List.of());
         return new Feature(
                 api -> resources(api, runner),
                 new PeriodicTask("drills", "monitor drills", runner::updateRunningDrills),

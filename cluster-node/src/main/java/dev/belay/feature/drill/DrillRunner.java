@@ -55,7 +55,17 @@ public final class DrillRunner implements DrillService {
     private final Clock clock;
     private final Map<ServerName, TrackedDrill> lastDrills = new ConcurrentHashMap<>();
 
-    private record TrackedDrill(Drill drill, TimeMark startedAt) {
+    private record TrackedDrill(Drill drill, TimeMark startedAt, boolean hasRejoined) {
+        TrackedDrill(Drill drill, TimeMark startedAt) {
+            this(drill, startedAt, false);
+        }
+
+        boolean explainsAbsence() {
+            return !drill.stage().isOver()
+                    && !hasRejoined
+                    && !hasElapsed(DrillActor.ISOLATION_DURATION.plus(REJOIN_TIMEOUT));
+        }
+
         private boolean hasElapsed(Duration duration) {
             return startedAt.isOlderThan(duration);
         }
@@ -159,23 +169,36 @@ public final class DrillRunner implements DrillService {
             if (tracked.drill().stage().isOver()) {
                 return tracked;
             }
+            var cluster = ClusterObserver.observe(reader);
             var drill =
                     tracked.drill()
                             .update(
-                                    ClusterObserver.observe(reader),
+                                    cluster,
                                     tracked.hasElapsed(DrillActor.ISOLATION_DURATION),
                                     tracked.hasElapsed(
-                                            DrillActor.ISOLATION_DURATION.plus(REJOIN_TIMEOUT)));
+                                            DrillActor.ISOLATION_DURATION
+                                                    .plus(REJOIN_TIMEOUT)
+                                                    .plus(tracked.drill().bootAllowance(cluster))));
             if (drill.stage() != tracked.drill().stage()) {
                 LOG.info("drill on {}: {}", server, drill.summary());
             }
-            return new TrackedDrill(drill, tracked.startedAt());
+            boolean isBack =
+                    drill.stage() != Drill.Stage.ISOLATED
+                            && cluster.isCurrent()
+                            && cluster.nodes().stream()
+                                    .anyMatch(node ->
+                                            node.name().equals(server) && !node.status().isLost());
+            return new TrackedDrill(drill, tracked.startedAt(), tracked.hasRejoined() || isBack);
         });
     }
 
+    /**
+     * Returns the servers whose absence a drill explains. The drill itself may go on, to wait for
+     * guests.
+     */
     List<ServerName> serversInDrill() {
         return lastDrills.entrySet().stream()
-                .filter(entry -> !entry.getValue().drill().stage().isOver())
+                .filter(entry -> entry.getValue().explainsAbsence())
                 .map(Map.Entry::getKey)
                 .toList();
     }

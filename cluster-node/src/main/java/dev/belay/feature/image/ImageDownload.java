@@ -1,6 +1,7 @@
 package dev.belay.feature.image;
 
 import dev.belay.admin.NodeInfo;
+import dev.belay.decision.link.ClusterLinks;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -17,7 +18,12 @@ import java.util.Set;
  * Opens a user-supplied URL. The URL and each redirect target are checked against the {@link
  * DownloadPolicy}.
  */
-record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> nodes) {
+record ImageDownload(
+        PinnedHttpClient client, Resolver resolver, List<NodeInfo> nodes, ClusterLinks links) {
+    ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> nodes) {
+        this(client, resolver, nodes, ClusterLinks.NONE);
+    }
+
     private static final int MAX_REDIRECTS = 5;
     private static final int MAX_PORT = 65_535;
 
@@ -118,6 +124,9 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
                                             apiEndpoints.add(
                                                     new InetSocketAddress(address, port(apiUrl)))));
         }
+        links.links().stream()
+                .flatMap(link -> link.addresses().stream())
+                .forEach(node -> nodeAddresses.add(InetAddress.ofLiteral(node.address())));
         return new DownloadPolicy(nodeAddresses, apiEndpoints);
     }
 

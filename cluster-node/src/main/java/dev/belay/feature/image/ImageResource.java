@@ -189,7 +189,8 @@ public record ImageResource(
                         new PinnedHttpClient(
                                 TaskRegistry.materializer(request), ClientTls::systemDefault),
                         InetAddress::getAllByName,
-                        api.reader().nodes());
+                        api.reader().nodes(),
+                        api.state(Singletons.LINKS));
         var audit = Caller.of(request).auditRecordForType(ImageInput.AddImage.class);
         requireValidUnusedName(name);
         return api.tasks()

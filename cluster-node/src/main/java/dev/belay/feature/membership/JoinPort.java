@@ -1,5 +1,6 @@
 package dev.belay.feature.membership;
 
+import dev.belay.config.RecoveryNotices;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.BodyReader;
 import dev.belay.http.ExceptionMapper;
@@ -9,9 +10,12 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRateLimiter;
 import dev.belay.http.Responses;
+import dev.belay.model.ServerName;
 import dev.belay.tls.SelfSignedCertificate;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.ConnectionContext;
 import org.apache.pekko.http.javadsl.Http;
@@ -23,7 +27,7 @@ import org.apache.pekko.stream.SystemMaterializer;
 
 /**
  * The HTTPS port through which new nodes join the cluster. It listens on the cluster network and
- * serves only join requests, which require a join token.
+ * serves join requests, which require a join token, and the notices for former nodes.
  */
 public final class JoinPort {
     public static final String PATH = "/join";
@@ -35,12 +39,17 @@ public final class JoinPort {
 
     private final MembershipResource membership;
     private final Materializer materializer;
+    private final Function<ServerName, Optional<String>> recoveryNotices;
     private final RequestRateLimiter rateLimiter =
             new RequestRateLimiter(RATE_LIMIT, System::nanoTime);
     private final HandlerGroup handlers = new HandlerGroup();
 
-    private JoinPort(MembershipResource membership, Materializer materializer) {
+    private JoinPort(
+            MembershipResource membership,
+            Function<ServerName, Optional<String>> recoveryNotices,
+            Materializer materializer) {
         this.membership = membership;
+        this.recoveryNotices = recoveryNotices;
         this.materializer = materializer;
     }
 
@@ -56,8 +65,11 @@ public final class JoinPort {
             String address,
             int port,
             MembershipResource membership,
+            Function<ServerName, Optional<String>> recoveryNotices,
             SelfSignedCertificate certificate) {
-        var joinPort = new JoinPort(membership, SystemMaterializer.get(system).materializer());
+        var joinPort =
+                new JoinPort(
+                        membership, recoveryNotices, SystemMaterializer.get(system).materializer());
         return Http.get(system)
                 .newServerAt(address, port)
                 .withSettings(HttpServer.settings(system))
@@ -72,6 +84,11 @@ public final class JoinPort {
     private CompletionStage<HttpResponse> handle(HttpRequest request) {
         return BodyReader.read(request, materializer)
                 .thenCompose(body -> {
+                    var path = request.getUri().getPathString();
+                    if (path.startsWith(RecoveryNotices.PATH)) {
+                        return handlers.submit(() ->
+                                recoveryNotice(path.substring(RecoveryNotices.PATH.length())));
+                    }
                     if (!request.method().equals(HttpMethods.POST)
                             || !request.getUri().getPathString().equals(PATH)) {
                         throw new ProblemException(
@@ -87,5 +104,16 @@ public final class JoinPort {
                 .exceptionally(failure ->
                         Responses.problem(
                                 ExceptionMapper.toProblem(failure, "join request"), PATH));
+    }
+
+    private HttpResponse recoveryNotice(String name) {
+        try {
+            return recoveryNotices
+                    .apply(new ServerName(name))
+                    .map(notice -> HttpResponse.create().withEntity(notice))
+                    .orElse(HttpResponse.create().withStatus(404));
+        } catch (IllegalArgumentException _) {
+            return HttpResponse.create().withStatus(404);
+        }
     }
 }

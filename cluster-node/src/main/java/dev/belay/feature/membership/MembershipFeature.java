@@ -1,6 +1,7 @@
 package dev.belay.feature.membership;
 
 import dev.belay.config.HostAddress;
+import dev.belay.config.RecoveryNotices;
 import dev.belay.decision.membership.NodeRemovalCheck;
 import dev.belay.decision.server.ServerState;
 import dev.belay.feature.Feature;
@@ -104,6 +105,10 @@ public final class MembershipFeature {
                         address,
                         port,
                         new MembershipResource(node.apiContext(endpoint), membershipContext(node)),
+                        name ->
+                                settings.recoveryId()
+                                        .flatMap(_ ->
+                                                new RecoveryNotices(settings.dataDir()).find(name)),
                         certificate)
                 .whenComplete((_, failure) -> {
                     if (failure != null) {

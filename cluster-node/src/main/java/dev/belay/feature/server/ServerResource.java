@@ -1,6 +1,7 @@
 package dev.belay.feature.server;
 
 import dev.belay.admin.NodeInfo;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -14,12 +15,14 @@ import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
+import dev.belay.input.FieldReader;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireNames;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -36,6 +39,17 @@ record ServerResource(
         ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter)
         implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
+    private static final Set<String> STATES =
+            Set.of(
+                    "up",
+                    "quarantined",
+                    "maintenance",
+                    "unreachable",
+                    "frozen",
+                    "out-of-reach",
+                    "fencing",
+                    "fenced",
+                    "absent");
     private static final String RESTART_VMS_PARAMETER = "restartVms";
 
     @Override
@@ -95,21 +109,50 @@ record ServerResource(
     private HttpResponse confirmPoweredOff(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var server = new NodeLookup(api.reader()).server(name);
-        RequestBody.read(
-                (HttpEntity.Strict) request.entity(),
-                "the field confirm",
-                fields -> {
-                    var expectedValue = "the name of the powered-off server, '" + name + "'";
-                    return fields.required(
-                            "confirm",
-                            fields.text("confirm", MAX_NAME_LENGTH, expectedValue, name::equals),
-                            expectedValue);
-                });
+        var confirmation =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "confirm, and optionally state and incarnation",
+                        fields -> readConfirmation(fields, server));
+        if (confirmation.sawUnfenced()
+                && !api.reader().supports(ClusterFeature.GUARDED_SERVER_REQUESTS)) {
+            if (isFenced(server)) {
+                return Responses.json(202, toView(server, Caller.ROOT));
+            }
+            confirmation =
+                    new ServerInput.ConfirmOff(
+                            confirmation.incarnation(), confirmation.responding());
+        }
         return submit(
                 Caller.of(request),
                 server,
-                new ServerInput.ConfirmOff(incarnation(server), server.reachable()),
+                confirmation,
                 "Retrying is safe as long as the server is powered off");
+    }
+
+    private static ServerInput.ConfirmOff readConfirmation(FieldReader fields, NodeInfo server) {
+        var name = server.name().value();
+        var expectedName = "the name of the powered-off server, '" + name + "'";
+        fields.required(
+                "confirm",
+                fields.text("confirm", MAX_NAME_LENGTH, expectedName, name::equals),
+                expectedName);
+        var state =
+                fields.text(
+                                "state",
+                                MAX_NAME_LENGTH,
+                                "the state that belay server list showed",
+                                STATES::contains)
+                        .orElse(server.state());
+        var incarnation = fields.number("incarnation", 0, Integer.MAX_VALUE, Optional.of(0));
+        return new ServerInput.ConfirmOff(
+                incarnation == 0 ? incarnation(server) : new Incarnation(incarnation),
+                server.reachable(),
+                !state.equals("fenced"));
+    }
+
+    private static boolean isFenced(NodeInfo server) {
+        return server.state().equals("fenced");
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {

@@ -89,7 +89,13 @@ public final class ClusterObserver {
                         reader.localNotices().stream(),
                         nodes.stream()
                                 .flatMap(node -> reader.latestReportOf(node.name()).stream())
-                                .flatMap(report -> report.concerns().stream()))
+                                .flatMap(report -> report.concerns().stream())
+                                // A drill on another node does not explain why this one has no
+                                // quorum.
+                                .filter(concern ->
+                                        reader.isCaughtUp()
+                                                || !concern.id()
+                                                        .startsWith(Concern.DRILL_ID_PREFIX)))
                 .forEach(concern -> concernsById.putIfAbsent(concern.id(), concern));
 
         return List.copyOf(concernsById.values());

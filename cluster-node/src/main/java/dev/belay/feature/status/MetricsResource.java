@@ -409,13 +409,14 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                 .toList()),
                 gauge(
                         "belay_vm_last_failover_seconds",
-                        "Duration of the VM's last failover, from the first sign of failure until the VM was running again.",
+                        "Duration of the VM's last failover, from the first sign of failure until the VM was running again and had passed any health check.",
                         cluster.vms().stream()
                                 .flatMap(entry ->
                                         entry.vm().failoverReports().reversed().stream()
                                                 .filter(report -> !report.isPlanned())
-                                                .flatMap(report -> report.duration().stream())
+                                                .filter(report -> report.endedAt().isPresent())
                                                 .limit(1)
+                                                .flatMap(report -> report.duration().stream())
                                                 .map(duration ->
                                                         dataPoint(
                                                                 duration.toMillis() / 1000.0,

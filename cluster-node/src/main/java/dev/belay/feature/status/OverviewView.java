@@ -3,7 +3,9 @@ package dev.belay.feature.status;
 import dev.belay.decision.Failover;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -115,16 +117,20 @@ public record OverviewView(
             Optional<ServerName> to,
             Optional<Long> totalMs,
             boolean planned,
-            String cause) {
-        private static FailoverSummary of(VmName vm, Failover failover) {
+            String cause,
+            Optional<GuestChecks.State> guest) {
+        private static FailoverSummary of(Vm vm, Failover failover) {
             return new FailoverSummary(
-                    vm,
+                    vm.spec().name(),
                     failover.firstSymptomAt(),
                     failover.from(),
                     failover.to(),
-                    failover.duration().map(Duration::toMillis),
+                    GuestChecks.endOf(vm, failover)
+                            .map(end ->
+                                    Duration.between(failover.firstSymptomAt(), end).toMillis()),
                     failover.isPlanned(),
-                    failover.cause());
+                    failover.cause(),
+                    GuestChecks.stateAfter(vm, failover));
         }
     }
 
@@ -134,7 +140,7 @@ public record OverviewView(
                         Stream.concat(
                                         state.vm().failoverReports().stream(),
                                         state.vm().failover().stream())
-                                .map(failover -> FailoverSummary.of(state.name(), failover)))
+                                .map(failover -> FailoverSummary.of(state.vm(), failover)))
                 .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
                 .limit(MAX_RECENT_FAILOVERS)
                 .toList();

@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.Failover;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
@@ -16,8 +17,8 @@ import java.util.stream.Stream;
  *
  * @param number the failover's sequence number, or 0 for a planned migration
  * @param startedAt when the first symptom was observed
- * @param totalMs the time from the first symptom until the VM ran again; empty while the failover
- *     is in progress
+ * @param totalMs the time from the first symptom until the VM ran again and passed any health
+ *     check; empty while the failover is in progress
  */
 public record FailoverView(
         int number,
@@ -28,7 +29,8 @@ public record FailoverView(
         Optional<Instant> endedAt,
         Optional<Long> totalMs,
         List<StepView> steps,
-        boolean planned) {
+        boolean planned,
+        Optional<GuestChecks.State> guest) {
 
     /**
      * A step in the timeline.
@@ -50,11 +52,11 @@ public record FailoverView(
      */
     static List<FailoverView> listFor(Vm vm) {
         return Stream.concat(vm.failoverReports().stream(), vm.failover().stream())
-                .map(FailoverView::of)
+                .map(failover -> of(vm, failover))
                 .toList();
     }
 
-    static FailoverView of(Failover failover) {
+    static FailoverView of(Vm vm, Failover failover) {
         var startedAt = failover.firstSymptomAt();
         var steps =
                 failover.steps().stream()
@@ -73,10 +75,11 @@ public record FailoverView(
                 failover.from(),
                 failover.to(),
                 startedAt,
-                failover.endedAt(),
-                failover.duration().map(Duration::toMillis),
+                GuestChecks.endOf(vm, failover),
+                GuestChecks.endOf(vm, failover).map(end -> millisBetween(startedAt, end)),
                 steps,
-                failover.isPlanned());
+                failover.isPlanned(),
+                GuestChecks.stateAfter(vm, failover));
     }
 
     private static long millisBetween(Instant from, Instant to) {

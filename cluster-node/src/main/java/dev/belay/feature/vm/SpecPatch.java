@@ -17,6 +17,7 @@ import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.DeviceReader;
+import dev.belay.spec.HealthCheckSection;
 import dev.belay.spec.SpecReader;
 import dev.belay.spec.VmMetadataReader;
 import java.util.ArrayList;
@@ -46,7 +47,8 @@ record SpecPatch(
         Optional<Boolean> guestAgent,
         List<String> newDisks,
         List<NicConnection> nics,
-        UnaryOperator<VmSpec> metadataUpdate) {
+        UnaryOperator<VmSpec> metadataUpdate,
+        UnaryOperator<VmSpec> healthCheckUpdate) {
     private record DiskSize(String disk, int sizeMiB, boolean isNew) {}
 
     /** The number counts from 1. The number after the last NIC's adds one. */
@@ -55,7 +57,7 @@ record SpecPatch(
     static SpecPatch read(HttpEntity.Strict body) {
         return RequestBody.read(
                 body,
-                "cpus, memoryMiB, priority, description, tags, after, apart, bootOrder, guestAgent, disks (name and sizeMiB) or nics (number, bridge and vlan)",
+                "cpus, memoryMiB, priority, description, tags, after, apart, bootOrder, guestAgent, healthCheck, removeHealthCheck, disks (name and sizeMiB) or nics (number, bridge and vlan)",
                 SpecPatch::read);
     }
 
@@ -90,7 +92,17 @@ record SpecPatch(
                         "nics",
                         SpecReader.MAX_NICS,
                         element -> fields.object(element).map(SpecPatch::readNic)),
-                readMetadataUpdate(fields));
+                readMetadataUpdate(fields),
+                readHealthCheckUpdate(fields));
+    }
+
+    private static UnaryOperator<VmSpec> readHealthCheckUpdate(FieldReader fields) {
+        var check = HealthCheckSection.read(fields);
+        boolean removes = fields.flag("removeHealthCheck", false);
+        if (removes && check.isPresent()) {
+            fields.addError("removeHealthCheck", "cannot be combined with healthCheck");
+        }
+        return spec -> removes || check.isPresent() ? spec.withHealthCheck(check) : spec;
     }
 
     private static UnaryOperator<VmSpec> readMetadataUpdate(FieldReader fields) {
@@ -215,6 +227,7 @@ record SpecPatch(
                     List.of(new FieldError("secureBoot2023", "requires firmware: uefi-secure")));
         }
         return metadataUpdate
+                .andThen(healthCheckUpdate)
                 .apply(spec)
                 .withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withBootOrder(bootOrder.isEmpty() ? spec.bootOrder() : bootOrder)

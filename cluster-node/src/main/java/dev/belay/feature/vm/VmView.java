@@ -14,6 +14,7 @@ import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.lifecycle.PendingChanges;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -48,8 +49,8 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON contains every field, with null for absent values. Only an
- * empty {@code pending} or {@code declined} is omitted, because older nodes reject them in a
- * specification.
+ * empty {@code pending}, {@code declined} or {@code healthState} is omitted, because older nodes
+ * reject them in a specification.
  *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
@@ -67,6 +68,7 @@ import java.util.Optional;
  * @param spec includes any pending change, so that sending it back changes nothing
  * @param pending how {@code spec} differs from the running hardware
  * @param declined why the last copy of the guest's memory was given up
+ * @param healthState empty unless the VM runs and the state of its health check is known
  * @param warnings any warnings about the client's request
  */
 @RecordBuilder
@@ -95,6 +97,7 @@ public record VmView(
                 Optional<VmSpec> spec,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<FieldChange> pending,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> declined,
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<GuestChecks.State> healthState,
         List<String> warnings)
         implements VmViewBuilder.With {
 
@@ -166,6 +169,8 @@ public record VmView(
                         Optional.of(vm.requestedSpec()),
                         FieldChange.between(spec, vm.requestedSpec()),
                         SyncExplanation.declinedCopy(state),
+                        GuestChecks.stateOf(state)
+                                .filter(known -> known != GuestChecks.State.UNKNOWN),
                         List.of())
                 .withProblemFrom(CopyConcerns.differences(state).stream().toList());
     }
@@ -233,6 +238,7 @@ public record VmView(
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
+                Optional.empty(),
                 Optional.empty(),
                 List.of());
     }

@@ -179,7 +179,7 @@ final class BackupImages {
     }
 
     private QemuImgCommand qemuImg(String... arguments) {
-        return QemuImgCommand.of(settings, arguments).withLowPriority("-n", "10");
+        return QemuImgCommand.of(settings, arguments).withLowPriority();
     }
 
     /** Keeps the command from opening any file that the new image's header names (rule 50). */

@@ -10,11 +10,11 @@ public enum LockstepRepair {
     /** Keeps an emulated secondary from running code that a checkpoint has replaced. */
     PAGES("belay-pages"),
 
-    /**
-     * Makes checkpoints include the flash memory that holds the UEFI variables, and keeps a
-     * secondary from leaking its TPM's state.
-     */
+    /** Makes checkpoints include the flash memory that holds the UEFI variables. */
     FLASH("belay-flash"),
+
+    /** Keeps a secondary from leaking its TPM's state at each checkpoint. */
+    TPM("belay-tpm"),
 
     /** Keeps page deltas from corrupting the secondary's memory. */
     DELTAS("belay-deltas");

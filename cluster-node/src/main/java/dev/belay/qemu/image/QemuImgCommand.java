@@ -1,6 +1,7 @@
 package dev.belay.qemu.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.BackgroundPriority;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -32,9 +33,8 @@ public final class QemuImgCommand {
     }
 
     /** Runs the command under {@code nice}, so that guests take precedence for CPU time. */
-    public QemuImgCommand withLowPriority(String... niceOptions) {
-        command.addAll(0, List.of(niceOptions));
-        command.addFirst("nice");
+    public QemuImgCommand withLowPriority() {
+        command.addAll(0, BackgroundPriority.PREFIX);
         return this;
     }
 

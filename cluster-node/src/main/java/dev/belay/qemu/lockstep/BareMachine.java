@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /** An emulated machine without devices, whose memory {@link RepairSelfTest} reads and writes. */
 final class BareMachine implements AutoCloseable, QmpListener {
@@ -32,7 +33,12 @@ final class BareMachine implements AutoCloseable, QmpListener {
             "-machine pc -accel tcg -m 16 -nodefaults -no-user-config -display none -qtest-log none"
                     + " -qmp unix:qmp,server=on,wait=off -qtest unix:qtest,server=on,wait=off";
 
+    private static final String TPM_OPTIONS =
+            "-chardev socket,id=swtpm,path=tpm -tpmdev emulator,id=tpm0,chardev=swtpm -device tpm-tis,tpmdev=tpm0";
+    private static final String TPM_PROOF = "tpm-freed";
+
     private final Path directory;
+    private Optional<Process> tpm = Optional.empty();
     private Optional<Process> process = Optional.empty();
     private Optional<QmpClient> qmp = Optional.empty();
 
@@ -53,6 +59,7 @@ final class BareMachine implements AutoCloseable, QmpListener {
         var command = new ArrayList<String>();
         Collections.addAll(command, "timeout", "-s", "KILL", Long.toString(LIFETIME.toSeconds()));
         Collections.addAll(command, "env", "-C", directory.toString());
+        command.add("BELAY_TPM_PROOF=" + TPM_PROOF);
         command.add("LD_PRELOAD=" + String.join(" ", libraries));
         command.add(settings.qemuBinary().toAbsolutePath().toString());
         Collections.addAll(command, OPTIONS.split(" ", -1));
@@ -71,6 +78,45 @@ final class BareMachine implements AutoCloseable, QmpListener {
                                         LIFETIME,
                                         this,
                                         QmpRecorder.NONE)));
+    }
+
+    void startWithTpm(
+            QemuSettings settings,
+            Set<LockstepRepair> repairs,
+            List<byte[]> flashImages,
+            String... options)
+            throws IOException {
+        var socket = directory.resolve("tpm");
+        tpm =
+                Optional.of(
+                        Tool.of(
+                                        List.of(
+                                                "timeout",
+                                                "-s",
+                                                "KILL",
+                                                Long.toString(LIFETIME.toSeconds()),
+                                                settings.swtpm().toString(),
+                                                "socket",
+                                                "--tpm2",
+                                                "--tpmstate",
+                                                "dir=" + directory,
+                                                "--ctrl",
+                                                "type=unixio,path=" + socket))
+                                .discardingOutput()
+                                .spawn());
+        if (!Await.until(LIFETIME, () -> Files.exists(socket))) {
+            throw new HypervisorException("swtpm did not start", false);
+        }
+        start(
+                settings,
+                repairs,
+                flashImages,
+                Stream.concat(Stream.of(options), Stream.of(TPM_OPTIONS.split(" ", -1)))
+                        .toArray(String[]::new));
+    }
+
+    boolean hasFreedTpmBuffer() {
+        return Files.exists(directory.resolve(TPM_PROOF));
     }
 
     String migrationUri() {
@@ -144,7 +190,9 @@ final class BareMachine implements AutoCloseable, QmpListener {
     @Override
     public void close() throws IOException {
         qmp.ifPresent(QmpClient::close);
-        process.ifPresent(timeout -> timeout.descendants().forEach(ProcessHandle::destroyForcibly));
+        Stream.concat(process.stream(), tpm.stream())
+                .flatMap(Process::descendants)
+                .forEach(ProcessHandle::destroyForcibly);
         Directories.delete(directory);
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.qemu.lockstep;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
+import dev.belay.os.FreePort;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
@@ -10,8 +11,6 @@ import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.util.ArrayList;
 
 /** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
@@ -122,8 +121,8 @@ public final class ColoSecondary {
     }
 
     private static int findFreePort(String host) {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getByName(host))) {
-            return socket.getLocalPort();
+        try {
+            return FreePort.on(host);
         } catch (IOException e) {
             throw new HypervisorException(
                     "Cannot allocate a port on " + host + ": " + e.getMessage(), true);

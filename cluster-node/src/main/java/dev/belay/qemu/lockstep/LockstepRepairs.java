@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -97,9 +98,9 @@ public record LockstepRepairs(QemuSettings settings) {
         if (marker.filter(Files::exists).isPresent()) {
             return ALL;
         }
-        Set<LockstepRepair> proven = Set.of();
+        var proven = EnumSet.noneOf(LockstepRepair.class);
         try {
-            proven = RepairSelfTest.run(settings, ALL);
+            RepairSelfTest.run(settings, ALL, proven);
             if (!proven.equals(ALL)) {
                 log.warn(
                         "The lockstep repairs {} failed their self-test with {}, and stay disabled",

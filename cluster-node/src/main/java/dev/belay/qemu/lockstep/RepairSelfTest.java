@@ -4,6 +4,7 @@ import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.util.EnumSet;
 import java.util.HexFormat;
 import java.util.List;
@@ -38,11 +39,18 @@ public final class RepairSelfTest {
     /** Returns the repairs whose bug does not occur with the given libraries preloaded. */
     public static Set<LockstepRepair> run(QemuSettings settings, Set<LockstepRepair> preloaded)
             throws IOException {
+        var fixed = EnumSet.noneOf(LockstepRepair.class);
+        run(settings, preloaded, fixed);
+        return fixed;
+    }
+
+    /** Adds each repair as soon as it is proven, so that a later stage cannot lose it. */
+    static void run(QemuSettings settings, Set<LockstepRepair> preloaded, Set<LockstepRepair> fixed)
+            throws IOException {
         var firmware =
                 ByteBuffer.allocate(FIRMWARE_BYTES)
                         .put(FIRMWARE_BYTES - 16, HexFormat.of().parseHex(RESET_CODE));
         var flashImages = List.of(firmware.array(), new byte[FLASH_BYTES]);
-        var fixed = EnumSet.noneOf(LockstepRepair.class);
         try (var primary = new BareMachine();
                 var secondary = new BareMachine()) {
             primary.start(settings, preloaded, flashImages, "-S");
@@ -60,7 +68,27 @@ public final class RepairSelfTest {
                 fixed.add(LockstepRepair.DELTAS);
             }
         }
-        return fixed;
+        if (freesTpmBuffers(settings, preloaded, flashImages)) {
+            fixed.add(LockstepRepair.TPM);
+        }
+    }
+
+    /** A server without a TPM emulator runs no VM that could leak. */
+    private static boolean freesTpmBuffers(
+            QemuSettings settings, Set<LockstepRepair> preloaded, List<byte[]> flashImages)
+            throws IOException {
+        if (!Files.isExecutable(settings.swtpm())) {
+            return true;
+        }
+        try (var primary = new BareMachine();
+                var secondary = new BareMachine()) {
+            primary.startWithTpm(settings, preloaded, flashImages, "-S");
+            secondary.startWithTpm(settings, preloaded, flashImages, "-incoming", "defer");
+            primary.write(CODE_ADDRESS, LOOP_CODE);
+            enterLockstep(primary, secondary);
+            var _ = nextResult(secondary);
+            return secondary.hasFreedTpmBuffer();
+        }
     }
 
     private static void enterLockstep(BareMachine primary, BareMachine secondary) {

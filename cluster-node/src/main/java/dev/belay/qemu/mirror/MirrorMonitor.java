@@ -61,7 +61,7 @@ public final class MirrorMonitor {
 
     private long silentSinceNanos;
 
-    private record ProbeResult(long number, Optional<IOException> failure) {}
+    record ProbeResult(long number, Optional<IOException> failure) {}
 
     /**
      * Creates a monitor.
@@ -104,12 +104,20 @@ public final class MirrorMonitor {
         }
     }
 
-    private void startProbe() {
+    /**
+     * Counts a probe, and returns its number. Tests call this and {@link #onResult} without a
+     * clock.
+     */
+    long countProbe(long nowNanos) {
         if (startedProbes == probesAtLastGreeting + 1) {
             // The previous probe is the first without an answer.
-            silentSinceNanos = System.nanoTime();
+            silentSinceNanos = nowNanos;
         }
-        long number = ++startedProbes;
+        return ++startedProbes;
+    }
+
+    private void startProbe() {
+        long number = countProbe(System.nanoTime());
         Thread.ofVirtual()
                 .name("mirror-probe")
                 .start(() -> {
@@ -123,7 +131,7 @@ public final class MirrorMonitor {
     }
 
     /** Returns why the mirror now counts as lost, if it does. */
-    private Optional<String> onResult(ProbeResult result) {
+    Optional<String> onResult(ProbeResult result) {
         if (result.failure().isEmpty()) {
             probesAtLastGreeting = startedProbes;
             return Optional.empty();

@@ -8,6 +8,7 @@ import dev.belay.qemu.disk.SyncPoint;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.PeerChangeMaps;
 import dev.belay.qemu.replica.ChangeTracker;
+import dev.belay.qemu.storage.DiskStorage;
 import java.io.IOException;
 import java.io.SyncFailedException;
 import java.nio.file.Path;
@@ -134,7 +135,7 @@ final class SyncPointRecorder {
     }
 
     /** Asks for the free space, because NFS never answers that from its cache. */
-    private void awaitOtherStorage() {
+    private void awaitOtherStorage() throws IOException {
         var spec = member.replica().spec();
         Stream.concat(
                         spec.cdroms().stream().flatMap(drive -> drive.image().stream()),
@@ -145,6 +146,12 @@ final class SyncPointRecorder {
                 .forEach(path -> {
                     long _ = Path.of(path).toFile().getFreeSpace();
                 });
+        // These ask the storage itself, and throw if it does not respond in time.
+        for (var disk : spec.disks()) {
+            if (disk.isOnCephOrLun()) {
+                var _ = DiskStorage.of(settings, disk).writerStamp();
+            }
+        }
     }
 
     private boolean tryFlushBothCopies(List<Candidate> candidates) throws IOException {

@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.GuestHealth;
 import dev.belay.decision.replica.WatchdogHealth;
 import dev.belay.model.spec.GuestProblem;
@@ -15,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -73,7 +75,10 @@ public final class GuestHealthMonitor {
     }
 
     /** Does nothing while the previous probe is still running. */
-    public void probeAsync(VmSpec spec, BooleanSupplier isExcusedByCluster) {
+    public void probeAsync(
+            VmSpec spec,
+            BooleanSupplier isExcusedByCluster,
+            Consumer<VmInput.GuestCheckSeen> onResult) {
         startOverIfChanged(targetOf(spec));
         if (spec.healthCheck().isPresent() && isProbing.compareAndSet(false, true)) {
             Thread.ofVirtual()
@@ -81,11 +86,20 @@ public final class GuestHealthMonitor {
                     .start(() -> {
                         try {
                             probe(spec, () -> isExcusedByCluster.getAsBoolean() || isHeldUp());
+                            progress().ifPresent(onResult);
                         } finally {
                             isProbing.set(false);
                         }
                     });
         }
+    }
+
+    private synchronized Optional<VmInput.GuestCheckSeen> progress() {
+        return Optional.of(health.phase())
+                .filter(phase -> phase != GuestHealth.Phase.UNPROVEN)
+                .map(phase ->
+                        new VmInput.GuestCheckSeen(
+                                replica.replicaId(), phase == GuestHealth.Phase.PROVEN));
     }
 
     private synchronized void startOverIfChanged(Optional<String> newTarget) {

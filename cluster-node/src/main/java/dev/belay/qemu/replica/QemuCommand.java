@@ -64,12 +64,15 @@ public final class QemuCommand {
     private static final String SANDBOX_OPTIONS =
             "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny";
 
+    private static final String NO_UDP_OFFLOADS = ",host_uso=off,guest_uso4=off,guest_uso6=off";
+    private static final String NO_TUNNEL_OFFLOADS =
+            ",guest_tunnel=off,guest_tunnel_csum=off,host_tunnel=off,host_tunnel_csum=off";
+
     /**
      * Disables the vhost features that depend on the kernel version, because they would prevent
      * migration to a server with an older kernel.
      */
-    private static final String PORTABLE_VHOST_OPTIONS =
-            ",queue_reset=off,guest_tunnel=off,guest_tunnel_csum=off,host_tunnel=off,host_tunnel_csum=off";
+    private static final String PORTABLE_VHOST_OPTIONS = ",queue_reset=off" + NO_TUNNEL_OFFLOADS;
 
     private static final String UEFI_NODE = "uefi0";
     private static final String DISK_ID_PREFIX = "vblk";
@@ -403,7 +406,7 @@ public final class QemuCommand {
         args.addAll(
                 List.of(
                         "-netdev",
-                        "tap,id=hn%s,vhost=%s,ifname=%s,script=no,downscript=no"
+                        "tap,id=hn%s,vhost=%s,ifname=%s,script=,downscript="
                                 .formatted(index, vhost ? "on" : "off", tap)));
         args.addAll(
                 List.of(
@@ -621,5 +624,24 @@ public final class QemuCommand {
     /** Doubles commas, which would otherwise end a QEMU option. */
     public static String escapeOption(String value) {
         return value.replace(",", ",,");
+    }
+
+    /**
+     * Hides the offloads that only recent host kernels have, so that the guest can migrate to any
+     * server. A migration's target keeps them, because its guest may have started with them.
+     */
+    public static List<String> withPortableOffloads(List<String> command) {
+        return command.contains("-incoming")
+                ? command
+                : command.stream()
+                        .map(argument ->
+                                !argument.startsWith("virtio-net-pci,")
+                                        ? argument
+                                        : argument
+                                                + NO_UDP_OFFLOADS
+                                                + (argument.contains(NO_TUNNEL_OFFLOADS)
+                                                        ? ""
+                                                        : NO_TUNNEL_OFFLOADS))
+                        .toList();
     }
 }

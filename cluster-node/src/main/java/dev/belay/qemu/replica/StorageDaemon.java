@@ -8,6 +8,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
+import dev.belay.os.FreePort;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -16,8 +17,6 @@ import dev.belay.qemu.storage.DiskStorage;
 import dev.belay.qemu.storage.SharedDisks;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -351,8 +350,8 @@ public final class StorageDaemon {
     }
 
     private int findFreePort() {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getByName(settings.nbdAddress()))) {
-            return socket.getLocalPort();
+        try {
+            return FreePort.on(settings.nbdAddress());
         } catch (IOException e) {
             throw new HypervisorException(
                     "Cannot allocate a port on "

@@ -2,10 +2,12 @@ package dev.belay.qemu.storage;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -60,6 +62,33 @@ public final class BlockDevices {
         return sysfsDirectory(device).stream()
                 .flatMap(directory -> list(directory.resolve("slaves")).stream())
                 .anyMatch(below -> read(below.resolve("dm/name")).endsWith("-tpool"));
+    }
+
+    /** Returns the devices that kpartx has put on a device, unless something else holds it too. */
+    static List<Path> partitionMappings(Path device) {
+        var holders =
+                sysfsDirectory(device)
+                        .map(directory -> list(directory.resolve("holders")))
+                        .orElse(List.of());
+        return holders.stream()
+                        .allMatch(
+                                holder -> read(holder.resolve("dm/uuid")).matches("part[0-9]+-.*"))
+                ? holders.stream()
+                        .map(holder -> Path.of("/dev", holder.getFileName().toString()))
+                        .toList()
+                : List.of();
+    }
+
+    static boolean isUnopenedMapping(Path mapping) throws IOException {
+        var name =
+                sysfsDirectory(mapping)
+                        .map(directory -> read(directory.resolve("dm/name")))
+                        .orElse("");
+        var result =
+                Tool.run(
+                        Duration.ofSeconds(30),
+                        List.of("dmsetup", "info", "-c", "--noheadings", "-o", "open", "--", name));
+        return !name.isEmpty() && result.isSuccess() && result.output().strip().equals("0");
     }
 
     /** Returns a text that is equal for all names of a device, and for all paths to a LUN. */

@@ -4,6 +4,8 @@ import dev.belay.model.spec.DiskLocation;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.StorageSettings;
 import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,6 +19,8 @@ record CephClient(StorageSettings settings, DiskLocation.CephImage image) {
     private static final int REQUEST_SECONDS = 5;
     private static final Duration TIMEOUT = Duration.ofSeconds(4L * REQUEST_SECONDS);
     private static final Pattern ERROR = Pattern.compile("(?m)^error (\\w+) (\\d+) (.*)$");
+    private static final Pattern KEY =
+            Pattern.compile("(?m)^\\h*key\\h*=\\h*\"?([A-Za-z0-9+/]{2})");
     private static final String NO_SUCH_IMAGE = "error image 2 ";
 
     CephImageStatus status() {
@@ -107,6 +111,10 @@ record CephClient(StorageSettings settings, DiskLocation.CephImage image) {
             return "Ceph did not respond within %d s. Check its health, the network, and mon_host in %s."
                     .formatted(REQUEST_SECONDS, settings.cephConfig());
         }
+        if (step.equals("connect") && hasNewerKeyType()) {
+            return "Ceph did not accept client.%s (%s). Its key has a type newer than aes, which needs librbd 19.2.6, 20.2.4 or later. Build belay-ceph with such a librbd, or create an aes key: see shared-storage.md in the manual"
+                    .formatted(settings.cephUser(), errorText);
+        }
         if (step.equals("connect")) {
             return "Ceph did not accept client.%1$s (%2$s). Compare %3$s with: ceph auth get client.%1$s"
                     .formatted(settings.cephUser(), errorText, settings.cephKeyring());
@@ -122,5 +130,19 @@ record CephClient(StorageSettings settings, DiskLocation.CephImage image) {
             return "Ceph has no such image. Correct the path, or create it with rbd create.";
         }
         return "Ceph failed at the step '%s': %s.".formatted(step, errorText);
+    }
+
+    private boolean hasNewerKeyType() {
+        try {
+            return hasNewerKeyType(
+                    Files.readString(settings.cephKeyring(), StandardCharsets.ISO_8859_1));
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** A key begins with its type in two bytes, so one of the type aes (1) begins with AQ. */
+    static boolean hasNewerKeyType(String keyring) {
+        return KEY.matcher(keyring).results().anyMatch(key -> !key.group(1).equals("AQ"));
     }
 }

@@ -30,14 +30,14 @@ record CephImageStatus(
             return words.size() > 2 && words.get(1).matches("[0-9]{1,18}")
                     ? Optional.of(
                             new RecordedWriter(
-                                    new Writer(words.getFirst(), Long.parseLong(words.get(1))),
+                                    Writer.parse(words.getFirst(), Long.parseLong(words.get(1))),
                                     words.subList(2, words.size())))
                     : Optional.empty();
         }
 
         @Override
         public String toString() {
-            return writer.vm() + " " + writer.epoch() + " " + String.join(" ", clients);
+            return writer.name() + " " + writer.epoch() + " " + String.join(" ", clients);
         }
     }
 
@@ -66,7 +66,7 @@ record CephImageStatus(
     }
 
     boolean isRecorded(Writer writer) {
-        return recorded.filter(record -> record.writer().equals(writer)).isPresent();
+        return recorded.filter(record -> writer.isRecordedAs(record.writer())).isPresent();
     }
 
     /**
@@ -122,9 +122,7 @@ record CephImageStatus(
     }
 
     private List<String> recordedClientsUpTo(Writer writer) {
-        return recorded.filter(record ->
-                        record.writer().vm().equals(writer.vm())
-                                && record.writer().epoch() <= writer.epoch())
+        return recorded.filter(record -> writer.succeeds(record.writer()))
                 .map(RecordedWriter::clients)
                 .orElse(List.of());
     }

@@ -46,10 +46,24 @@ record DeviceStorage(QemuSettings settings, Path device) implements DiskStorage 
     }
 
     static Optional<String> findUseByHost(Path device) throws IOException {
-        return OpenFile.isClaimed(device)
+        return isUsedByHost(device)
                 ? Optional.of(
                         "The server itself uses it, for a mount, LVM or RAID (see lsblk). End that use, and exclude the device in lvm.conf.")
                 : Optional.empty();
+    }
+
+    /** udev maps the partitions of a multipath device. That claims it, but uses nothing. */
+    private static boolean isUsedByHost(Path device) throws IOException {
+        if (!OpenFile.isClaimed(device)) {
+            return false;
+        }
+        var partitions = BlockDevices.partitionMappings(device);
+        for (var partition : partitions) {
+            if (!BlockDevices.isUnopenedMapping(partition)) {
+                return true;
+            }
+        }
+        return partitions.isEmpty();
     }
 
     @Override

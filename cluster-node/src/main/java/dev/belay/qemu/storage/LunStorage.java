@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * A whole SCSI LUN, guarded by a persistent reservation. Each instance registers its own key and
@@ -97,10 +98,15 @@ record LunStorage(DiskLocation.Lun lun) implements DiskStorage {
     @Override
     public void release(Writer writer) {
         var tool = new ReservationTool(device());
-        long key = Reservations.keyOf(writer);
-        if (tool.read().keys().contains(key)) {
-            var _ = tool.changeKey(key, Reservations.IDLE_KEY);
-        }
+        var keys = tool.read().keys();
+        // The instance may have started before the cluster's update was final.
+        Stream.of(writer, writer.withoutCluster())
+                .map(Reservations::keyOf)
+                .filter(keys::contains)
+                .findFirst()
+                .ifPresent(key -> {
+                    var _ = tool.changeKey(key, Reservations.IDLE_KEY);
+                });
     }
 
     @Override

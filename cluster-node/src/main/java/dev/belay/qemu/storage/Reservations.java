@@ -11,7 +11,7 @@ import java.util.zip.CRC32;
 
 /**
  * The SCSI persistent reservations of a LUN. A key of Belay is 0xBE, 24 bits that derive from the
- * VM's name, and 32 bits of the epoch.
+ * cluster and the VM's name, and 32 bits of the epoch.
  *
  * @param generation changes with every registration
  */
@@ -50,7 +50,7 @@ record Reservations(String generation, Set<Long> keys, Optional<Long> holder) {
 
     static long keyOf(Writer writer) {
         var hash = new CRC32();
-        hash.update(writer.vm().getBytes(UTF_8));
+        hash.update(writer.name().getBytes(UTF_8));
         return MARKER
                 | ((hash.getValue() & 0xFF_FFFF) << 32)
                 | Math.min(writer.epoch(), EPOCH_MASK);
@@ -63,7 +63,10 @@ record Reservations(String generation, Set<Long> keys, Optional<Long> holder) {
     /** Returns a key that belongs neither to the writer nor to an earlier instance of its VM. */
     Optional<Long> findForeignKey(Writer writer) {
         long own = keyOf(writer);
-        return keys.stream().filter(key -> key != own && !precedes(key, own)).sorted().findFirst();
+        return keys.stream()
+                .filter(key -> key != own && !precedes(key, writer))
+                .sorted()
+                .findFirst();
     }
 
     /** Returns a key of a running or failed writer. */
@@ -72,14 +75,22 @@ record Reservations(String generation, Set<Long> keys, Optional<Long> holder) {
     }
 
     List<Long> earlierKeys(Writer writer) {
-        return keys.stream().filter(key -> precedes(key, keyOf(writer))).sorted().toList();
+        return keys.stream().filter(key -> precedes(key, writer)).sorted().toList();
     }
 
     boolean admitsOnly(Writer writer) {
         return keys.equals(Set.of(keyOf(writer))) && holder.equals(Optional.of(keyOf(writer)));
     }
 
-    private static boolean precedes(long key, long other) {
-        return key == IDLE_KEY || ((key & ~EPOCH_MASK) == (other & ~EPOCH_MASK) && key < other);
+    private static boolean precedes(long key, Writer writer) {
+        long own = keyOf(writer);
+        return key != own
+                && (key == IDLE_KEY
+                        || isSameVmUpTo(key, own)
+                        || isSameVmUpTo(key, keyOf(writer.withoutCluster())));
+    }
+
+    private static boolean isSameVmUpTo(long key, long limit) {
+        return (key & ~EPOCH_MASK) == (limit & ~EPOCH_MASK) && key <= limit;
     }
 }

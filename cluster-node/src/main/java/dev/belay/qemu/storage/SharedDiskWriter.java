@@ -213,7 +213,8 @@ public final class SharedDiskWriter {
     private void convert(QemuImgCommand command, String target, long dataBytes) throws IOException {
         try (var image = SourceImage.open(source, copy.image().orElseThrow())) {
             var result =
-                    command.withArgs("-W", "-f", source.format(), "-O", "raw")
+                    command.withLowPriority()
+                            .withArgs("-W", "-f", source.format(), "-O", "raw")
                             .withArgs(image.qemuName(), target)
                             .toTool()
                             .run(progress ->

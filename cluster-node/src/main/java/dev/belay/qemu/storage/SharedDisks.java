@@ -40,7 +40,7 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
             throwIfAborted.run();
             Optional<String> obstacle;
             try {
-                obstacle = storage.exclude(Writer.of(replica));
+                obstacle = storage.exclude(writer());
             } catch (HypervisorException e) {
                 throw namingDisk(disk, e);
             }
@@ -58,7 +58,7 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
 
     /** Call this after the disks are open, and before the guest runs. This method blocks. */
     public void recordWriter() {
-        onEachStorage((storage, _) -> storage.recordWriter(Writer.of(replica)));
+        onEachStorage((storage, _) -> storage.recordWriter(writer()));
     }
 
     private void onEachStorage(BiConsumer<DiskStorage, DiskSpec> step) {
@@ -98,7 +98,7 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
 
     private void release(DiskSpec disk) {
         try {
-            DiskStorage.of(settings, disk).release(Writer.of(replica));
+            DiskStorage.of(settings, disk).release(writer());
         } catch (HypervisorException e) {
             log.info("{} could not release disk {}: {}", replica, disk.name(), e.getMessage());
         }
@@ -109,5 +109,9 @@ public record SharedDisks(QemuSettings settings, ReplicaId replica, VmSpec spec)
                 "Disk '%s' (%s) cannot be opened. %s"
                         .formatted(disk.name(), disk.path().orElseThrow(), cause.getMessage()),
                 cause.isRetryableElsewhere());
+    }
+
+    private Writer writer() {
+        return Writer.of(replica, new ClusterIdFile(settings.runDir()).read());
     }
 }

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.status.Concern;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -72,8 +74,13 @@ class AlertTransportsTest {
 
     @Test
     void listOfDeliveredAlertsSurvivesRestart(@TempDir Path directory) {
-        new DeliveredAlerts(directory).writeAsync(List.of(ALERT));
+        new DeliveredAlerts(directory).writeAsync(List.of(ALERT), Set.of());
         await().atMost(Duration.ofMinutes(1))
-                .until(new DeliveredAlerts(directory)::read, List.of(ALERT)::equals);
+                .until(
+                        () ->
+                                new DeliveredAlerts(directory)
+                                        .read(new ServerName("alpha"))
+                                        .openAlerts(),
+                        List.of(ALERT)::equals);
     }
 }

@@ -21,6 +21,7 @@ import java.time.ZoneOffset;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
@@ -150,8 +151,9 @@ class StoredChannelsTest {
     void forgetsDeliveredAlertsOnlyWhenItIsCertainThatNoChannelExists(@TempDir Path directory) {
         var concern = Concern.notice("old", Concern.Kind.ALERTS, "Old problem", "", "");
         var delivered = new DeliveredAlerts(directory);
-        delivered.writeAsync(List.of(new Alert(Alert.Transition.OPENED, concern, Instant.EPOCH)));
-        await().until(() -> !delivered.read().isEmpty());
+        delivered.writeAsync(
+                List.of(new Alert(Alert.Transition.OPENED, concern, Instant.EPOCH)), Set.of());
+        await().until(() -> !delivered.read(new ServerName("alpha")).openAlerts().isEmpty());
         var service = newService(directory);
         service.evaluate(); // Ends the wait after startup.
 
@@ -162,6 +164,6 @@ class StoredChannelsTest {
         node.cluster.isPartitioned = false;
         service.evaluate();
         assertThat(service.trackedConcernIds()).isEmpty();
-        await().until(() -> delivered.read().isEmpty());
+        await().until(() -> delivered.read(new ServerName("alpha")).openAlerts().isEmpty());
     }
 }

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
 import dev.belay.admin.NodeInfo;
+import dev.belay.decision.link.ClusterLinks;
 import dev.belay.model.ServerName;
 import dev.belay.tls.ClientTls;
 import dev.belay.tls.SelfSignedCertificate;
@@ -183,5 +184,23 @@ class ImageDownloadTest {
         assertThat(policy.nodeAddresses()).contains(LOOPBACK, InetAddress.ofLiteral("192.0.2.2"));
         assertThat(policy.apiEndpoints())
                 .containsExactly(new InetSocketAddress(InetAddress.ofLiteral("192.0.2.9"), 443));
+    }
+
+    @Test
+    void refusesAddressOfNodeOnAddedLink() throws IOException {
+        var address = new ClusterLinks.NodeAddress(new ServerName("bravo"), "192.0.2.7");
+        var links =
+                new ClusterLinks(
+                        List.of(new ClusterLinks.Link("192.0.2.0/24", false, List.of(address))));
+        var policy =
+                new ImageDownload(download.client(), download.resolver(), List.of(), links)
+                        .createPolicy();
+
+        assertThat(
+                        policy.forbiddenAddressKind(
+                                        new InetSocketAddress(
+                                                InetAddress.ofLiteral(address.address()), 80))
+                                .orElseThrow())
+                .contains("node");
     }
 }

@@ -60,6 +60,7 @@ class EncryptedJoinTest {
                                 "127.0.0.1",
                                 0,
                                 node.cluster.membershipResource(),
+                                _ -> Optional.empty(),
                                 certificate)
                         .toCompletableFuture()
                         .join();

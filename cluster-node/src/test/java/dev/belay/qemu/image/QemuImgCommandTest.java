@@ -26,11 +26,14 @@ class QemuImgCommandTest {
     void runsAtLowPriorityWithArgumentsInOrder(@TempDir Path directory) {
         var command =
                 QemuImgCommand.convert(
-                                settingsWithFakeQemuImg(directory, "printf '%s|' \"$@\"; nice"))
-                        .withLowPriority("-n", "39")
+                                settingsWithFakeQemuImg(
+                                        directory,
+                                        "printf '%s|' \"$@\"; nice; cat /proc/self/oom_score_adj"))
+                        .withLowPriority()
                         .withDirectWrites(true)
                         .withArgs("my disk");
-        assertThat(command.toTool().run().output()).isEqualTo("convert|-p|-t|none|my disk|19\n");
+        assertThat(command.toTool().run().output())
+                .isEqualTo("convert|-p|-t|none|my disk|10\n500\n");
     }
 
     @ParameterizedTest

@@ -115,7 +115,7 @@ class PairCommandsAndFilesTest {
             -kernel /boot/k
             -initrd /boot/i
             -append quiet
-            -netdev tap,id=hn0,vhost=off,ifname=bly0.0,script=no,downscript=no
+            -netdev tap,id=hn0,vhost=off,ifname=bly0.0,script=,downscript=
             -device virtio-net-pci,id=e0,netdev=hn0,mac=52:54:00:12:34:56,romfile=,addr=0x4
             -blockdev {"driver":"nbd","node-name":"leg0L.e8","server":{"type":"inet","host":"10.0.0.2","port":"4711"},"export":"web-root.e8","reconnect-delay":0,"discard":"unmap"}
             -blockdev {"driver":"nbd","node-name":"parent0","server":{"type":"inet","host":"10.0.0.2","port":"4711"},"export":"web-root.e8","reconnect-delay":0,"discard":"unmap"}

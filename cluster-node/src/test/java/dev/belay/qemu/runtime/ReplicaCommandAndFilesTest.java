@@ -110,7 +110,7 @@ class ReplicaCommandAndFilesTest {
             -kernel /boot/k
             -initrd /boot/i
             -append quiet a=b,c
-            -netdev tap,id=hn0,vhost=off,ifname=bly0.0,script=no,downscript=no
+            -netdev tap,id=hn0,vhost=off,ifname=bly0.0,script=,downscript=
             -device virtio-net-pci,id=e0,netdev=hn0,mac=52:54:00:12:34:56,romfile=,addr=0x4
             -blockdev {"driver":"nbd","node-name":"leg0L.e7","server":{"type":"inet","host":"127.0.0.1","port":"4711"},"export":"web-scratch.e7","reconnect-delay":0,"discard":"unmap"}
             -blockdev {"driver":"raw","node-name":"vd0","discard":"unmap","file":"leg0L.e7"}
@@ -337,5 +337,16 @@ class ReplicaCommandAndFilesTest {
         assertThat(qemuArgs(spec)).noneMatch(arg -> arg.contains("vapic"));
         assertThat(qemuArgs(spec.withVapic(Optional.of(false))))
                 .containsSequence("-global", "apic-common.vapic=off");
+    }
+
+    @Test
+    void onlyColdStartHidesOffloadsOfRecentKernels() {
+        var start = List.of("-device", "virtio-net-pci,id=e0", "-device", "e1000e,id=e1");
+        var incoming = List.of("-device", "virtio-net-pci,id=e0", "-incoming", "defer");
+
+        assertThat(QemuCommand.withPortableOffloads(start).get(1))
+                .contains("guest_uso4=off", "guest_tunnel=off");
+        assertThat(QemuCommand.withPortableOffloads(start).get(3)).isEqualTo("e1000e,id=e1");
+        assertThat(QemuCommand.withPortableOffloads(incoming)).isEqualTo(incoming);
     }
 }

@@ -80,4 +80,25 @@ class CephImageStatusTest {
         assertThat(CephStorage.listsMonitorAddresses("mon host = ceph1.example.org")).isFalse();
         assertThat(CephStorage.listsMonitorAddresses("[global]\nfsid = 1")).isFalse();
     }
+
+    @Test
+    void vmOfSameNameInOtherClusterIsNotEvicted() {
+        var status =
+                CephImageStatus.parse(
+                                "size 1\nfeature exclusive-lock\nwatcher a\nowner a\nwriter two/web 3 a\n")
+                        .orElseThrow();
+
+        assertThat(status.findOtherClient(new Writer("web", 5, "one"))).contains("a");
+        assertThat(status.clientsToEvict(new Writer("web", 5, "one"))).isEmpty();
+        assertThat(status.clientsToEvict(new Writer("web", 5, "two"))).containsExactly("a");
+        assertThat(status.recorded().orElseThrow()).hasToString("two/web 3 a");
+    }
+
+    @Test
+    void recognizesKeyThatBundledLibraryCannotRead() {
+        assertThat(CephClient.hasNewerKeyType("[client.belay]\n\tkey = AgAAAAAAAAAAACAA\n"))
+                .isTrue();
+        assertThat(CephClient.hasNewerKeyType("[client.belay]\n\tkey = AQAAAAAAAAAAABAA\n"))
+                .isFalse();
+    }
 }

@@ -58,4 +58,16 @@ class ReservationsTest {
         assertThat(state.findForeignKey(WEB_5)).isEmpty();
         assertThat(state.earlierKeys(WEB_5)).containsExactly(idle);
     }
+
+    @Test
+    void vmOfSameNameInOtherClusterIsForeign() {
+        var own = new Writer("web", 5, "one");
+        long other = Reservations.keyOf(new Writer("web", 3, "two"));
+        long released = Reservations.keyOf(new Writer("web", 4));
+        long earlier = Reservations.keyOf(new Writer("web", 4, "one"));
+        var state = new Reservations("0x1", Set.of(other, released, earlier), Optional.of(other));
+
+        assertThat(state.findForeignKey(own)).contains(other);
+        assertThat(state.earlierKeys(own)).containsExactlyInAnyOrder(released, earlier);
+    }
 }

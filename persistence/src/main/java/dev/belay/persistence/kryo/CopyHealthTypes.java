@@ -14,7 +14,9 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.persistence.kryo.KryoTypes.Registry;
 import dev.belay.replica.ComparisonRequest;
 
-/** Registers the Kryo types for checks of disk copies, with the class IDs 1130 to 1159. */
+/**
+ * Registers the Kryo types for checks of disk copies and guests, with the class IDs 1130 to 1159.
+ */
 final class CopyHealthTypes {
     private CopyHealthTypes() {}
 
@@ -45,5 +47,8 @@ final class CopyHealthTypes {
         registry.persisted(1151, "vm.CopiesClosed/1", VmEvent.CopiesClosed.class, since(5));
         registry.nested(1152, VmInput.ConfirmData.class, since(5));
         registry.persisted(1153, "vm.DataConfirmed/1", VmEvent.DataConfirmed.class, since(5));
+        registry.persisted(
+                1158, "vm.GuestCheckChanged/1", VmEvent.GuestCheckChanged.class, since(5));
+        registry.nested(1159, VmInput.GuestCheckSeen.class, since(5));
     }
 }

@@ -815,6 +815,8 @@ class StoredTypesTest {
                 new VmEvent.CopiesClosed(TIMESTAMP),
                 "vm.ComparisonCanceled/1",
                 new VmEvent.ComparisonCanceled(TIMESTAMP),
+                "vm.GuestCheckChanged/1",
+                new VmEvent.GuestCheckChanged(TIMESTAMP, true),
                 "vm.DataConfirmed/1",
                 new VmEvent.DataConfirmed(TIMESTAMP),
                 "vm.CopiesCompared/1",

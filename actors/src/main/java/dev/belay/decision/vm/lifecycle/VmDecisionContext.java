@@ -12,18 +12,29 @@ import java.util.List;
  * @param node the name of the deciding node
  * @param timedSteps how long the VM's actor took for its own steps; included in the failover report
  * @param convertsMirrors whether all nodes understand a {@link MirrorConversion}
+ * @param recordsPassedChecks whether all nodes understand that a guest is booting
  */
 public record VmDecisionContext(
         Instant at,
         String node,
         ClusterView view,
         List<Failover.Step> timedSteps,
-        boolean convertsMirrors) {
+        boolean convertsMirrors,
+        boolean recordsPassedChecks) {
     public VmDecisionContext {
         timedSteps = List.copyOf(timedSteps);
     }
 
     public VmDecisionContext(Instant at, String node, ClusterView view) {
         this(at, node, view, List.of(), false);
+    }
+
+    public VmDecisionContext(
+            Instant at,
+            String node,
+            ClusterView view,
+            List<Failover.Step> timedSteps,
+            boolean convertsMirrors) {
+        this(at, node, view, timedSteps, convertsMirrors, false);
     }
 }

@@ -3,6 +3,7 @@ package dev.belay.decision.vm.lifecycle;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm.Problem;
 import dev.belay.decision.vm.state.VmEvent;
@@ -64,6 +65,19 @@ final class VmGuestEvents {
                                 .orElseGet(() ->
                                         new VmEvent.ProblemEnded(context.at(), report.replicaId())))
                 .build();
+    }
+
+    static Decision<VmEvent, VmAction> onCheckSeen(
+            Present state, VmDecisionContext context, VmInput.GuestCheckSeen report) {
+        return context.recordsPassedChecks()
+                        && !ReplicaIds.isDownOrFailingOver(state)
+                        && ReplicaIds.current(state).equals(Optional.of(report.replicaId()))
+                        && GuestChecks.isExpectedToPass(state.vm())
+                        && report.hasPassed() != GuestChecks.hasPassed(state.vm())
+                ? new VmDecisionBuilder(context, state)
+                        .addEvent(new VmEvent.GuestCheckChanged(context.at(), report.hasPassed()))
+                        .build()
+                : VmDecisionBuilder.ignored("the report is outdated or contains no change");
     }
 
     /** Returns an action that polls the guest's health, if the guest has a problem. */

@@ -13,6 +13,7 @@ import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
@@ -79,16 +80,20 @@ public final class VmRecovery {
     static VmDecisionBuilder onStarted(
             VmDecisionBuilder builder, ReplicaId replicaId, String detail, List<Timing> timings) {
         var context = builder.context();
+        boolean awaitsGuest =
+                context.recordsPassedChecks() && GuestChecks.isExpectedToPass(builder.vm());
         recordTimings(builder, replicaId, timings);
         builder.addFailoverStep("VM running on %s (%s)".formatted(replicaId.server(), detail))
                 .addEvent(new VmEvent.VmStarted(context.at(), replicaId, detail));
         builder.vm()
                 .failover()
-                .ifPresent(failover ->
-                        builder.addEvent(
-                                new VmEvent.FailoverEnded(
-                                        context.at(),
-                                        failover.completedOn(replicaId.server(), context.at()))));
+                .map(failover -> failover.completedOn(replicaId.server(), context.at()))
+                .map(report -> awaitsGuest ? report.awaitingGuest() : report)
+                .ifPresent(report ->
+                        builder.addEvent(new VmEvent.FailoverEnded(context.at(), report)));
+        if (awaitsGuest) {
+            builder.addEvent(new VmEvent.GuestCheckChanged(context.at(), false));
+        }
         if (builder.vm().consecutiveFailures() > 0) {
             builder.addAction(
                     new VmAction.ScheduleFailureCountReset(STABLE_RUN_TIME, replicaId.epoch()));

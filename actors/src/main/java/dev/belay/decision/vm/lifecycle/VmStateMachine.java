@@ -92,6 +92,8 @@ public final class VmStateMachine {
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
             case Present s when input instanceof VmInput.GuestDelayed report ->
                     VmSlowPeer.onGuestDelayed(s, context, report);
+            case Present s when input instanceof VmInput.GuestCheckSeen report ->
+                    VmGuestEvents.onCheckSeen(s, context, report);
             case Present s when input instanceof VmInput.GuestHealthReported report ->
                     VmHungGuest.restartIfDue(s, context, report)
                             .orElseGet(() -> VmGuestEvents.onHealthReported(s, context, report));
@@ -149,6 +151,7 @@ public final class VmStateMachine {
                     VmInput.DiskJobFinished _,
                     VmInput.LockstepGuestPoweredOff _,
                     VmInput.GuestHealthReported _,
+                    VmInput.GuestCheckSeen _,
                     VmInput.DiskFailed _,
                     VmInput.DiskStalled _,
                     VmInput.ServerLost _,

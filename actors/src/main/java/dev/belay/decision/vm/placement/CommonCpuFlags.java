@@ -48,6 +48,7 @@ public final class CommonCpuFlags {
                         .filter(flag ->
                                 spec.level() != ProtectionLevel.SYSTEM
                                         || !FLAGS_EXCLUDED_IN_LOCKSTEP.contains(flag))
+                        .filter(flag -> !flag.equals(CpuFlags.UNSAFE_ON_AMD) || areAllIntel())
                         .filter(this::isSupportedEverywhere);
         return Stream.concat(mitigations().filter(_ -> haveAllServersReported), enlightenments)
                 .toList();
@@ -89,6 +90,11 @@ public final class CommonCpuFlags {
                         reportedCpus.stream()
                                 .allMatch(
                                         cpu -> CpuFlags.mitigations(cpu.vendor()).contains(flag)));
+    }
+
+    private boolean areAllIntel() {
+        return haveAllServersReported
+                && reportedCpus.stream().allMatch(cpu -> cpu.vendor().equals("GenuineIntel"));
     }
 
     private boolean isSupportedEverywhere(String flag) {

@@ -77,7 +77,7 @@ public final class ResourceConflicts {
             }
             for (int i = 0; i < spec.disks().size(); i++) {
                 for (var otherDisk : other.spec().disks()) {
-                    diskConflict(servers, spec.disks().get(i), other, otherDisk)
+                    diskConflict(servers, spec.disks().get(i), other, otherDisk, displayName)
                             .map(new FieldPath("disks[%d].path".formatted(i))::error)
                             .ifPresent(errors::add);
                 }
@@ -132,7 +132,8 @@ public final class ResourceConflicts {
                                                                 resources.servers(),
                                                                 ownDisk,
                                                                 other,
-                                                                otherDisk)
+                                                                otherDisk,
+                                                                VmName::value)
                                                         .isPresent()));
     }
 
@@ -152,16 +153,20 @@ public final class ResourceConflicts {
     }
 
     private static Optional<String> diskConflict(
-            Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {
+            Set<ServerName> servers,
+            DiskSpec ownDisk,
+            VmResources other,
+            DiskSpec otherDisk,
+            Function<VmName, String> displayName) {
         if (!hasSamePath(ownDisk, otherDisk)
                 || !(ownDisk.writesToPath() || otherDisk.writesToPath())
                 || !canAccessSameFile(servers, ownDisk, other, otherDisk)) {
             return Optional.empty();
         }
-        var name = other.spec().name();
+        var name = displayName.apply(other.spec().name());
         if (ownDisk.writesToPath() && otherDisk.writesToPath()) {
             return Optional.of(
-                    "VM '%s' already uses this disk, and two writers would corrupt it. Use another file"
+                    "%s already uses this disk, and two writers would corrupt it. Use another file"
                             .formatted(name));
         }
         // A mirrored disk causes no conflict, because it reads its base image only while the disk
@@ -171,9 +176,9 @@ public final class ResourceConflicts {
         }
         return Optional.of(
                 ownDisk.writesToPath()
-                        ? "VM '%s' reads this file and would see corrupt data if this VM wrote to it. Use another file or a copy"
+                        ? "%s reads this file and would see corrupt data if this VM wrote to it. Use another file or a copy"
                                 .formatted(name)
-                        : "VM '%s' writes to this file, so this VM would see corrupt data. Use another file or a copy"
+                        : "%s writes to this file, so this VM would see corrupt data. Use another file or a copy"
                                 .formatted(name));
     }
 

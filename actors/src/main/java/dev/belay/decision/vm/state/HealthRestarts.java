@@ -94,6 +94,22 @@ public final class HealthRestarts {
                 .filter(report -> report.byHealthCheck() && report.startedAt().isAfter(start));
     }
 
+    /**
+     * Returns whether the guest has failed its check by its own fault, and no restart will follow.
+     */
+    public static boolean staysDown(Vm vm) {
+        return vm.spec().healthCheck().isPresent()
+                && vm.problem()
+                        .filter(problem ->
+                                problem.verdict()
+                                                .filter(verdict ->
+                                                        verdict.kind() != HealthVerdict.Kind.DOUBT)
+                                                .isPresent()
+                                        && (!asksForRestart(vm, problem.verdict())
+                                                || isLimitReached(vm, problem.since())))
+                        .isPresent();
+    }
+
     public static boolean isFailing(Vm vm) {
         return vm.problem().flatMap(Vm.Problem::verdict).isPresent();
     }

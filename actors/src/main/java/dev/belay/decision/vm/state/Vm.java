@@ -15,6 +15,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.Since;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.HealthVerdict;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
@@ -43,6 +44,8 @@ import java.util.stream.Stream;
  * @param jobs the long-running jobs that are reading the VM's disks
  * @param sharedDisks what the servers last found out about the shared storage
  * @param nicsReconnectedAt replicas up to this epoch may have started with other bridges or VLANs
+ * @param bootingSince when a guest began to boot that has yet to pass its health check
+ * @param passedCheck the health check that the guest has passed since it booted
  */
 @RecordBuilder
 public record Vm(
@@ -56,7 +59,9 @@ public record Vm(
         @Since(4) SharedDiskStatus sharedDisks,
         @Since(4) Optional<PendingChange> pendingChange,
         @Since(4) Epoch nicsReconnectedAt,
-        @Since(5) CopyHealth copyHealth)
+        @Since(5) CopyHealth copyHealth,
+        @Since(5) Optional<Instant> bootingSince,
+        @Since(5) Optional<HealthCheck> passedCheck)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -82,7 +87,9 @@ public record Vm(
                 SharedDiskStatus.SAFE,
                 Optional.empty(),
                 Epoch.NONE,
-                CopyHealth.UNKNOWN);
+                CopyHealth.UNKNOWN,
+                Optional.empty(),
+                Optional.empty());
     }
 
     /**

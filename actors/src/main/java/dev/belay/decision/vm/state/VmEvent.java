@@ -469,6 +469,9 @@ public sealed interface VmEvent extends JournalEvent {
 
     record FailoverEnded(Instant at, Failover report) implements VmEvent {}
 
+    /** The guest has passed its health check, or else is booting and expected to pass it. */
+    record GuestCheckChanged(Instant at, boolean hasPassed) implements VmEvent {}
+
     record VmStopped(Instant at) implements VmEvent {}
 
     record VmDeleted(Instant at, @WireName("last") Epoch lastEpoch) implements VmEvent {}

@@ -215,7 +215,7 @@ public final class VmEventHandler {
             case VmEvent.VmStarted(_, var replicaId, _) ->
                     new Running(
                             capPairingFailures(
-                                    withoutDeclinedCopy(vm)
+                                    GuestChecks.forget(withoutDeclinedCopy(vm))
                                             .withGuestRunRecorded()
                                             .withoutBootOnce()
                                             .withResizingDisks(false)
@@ -237,6 +237,7 @@ public final class VmEventHandler {
                     withVm(
                             state,
                             vm.withProblem(Optional.of(new Problem(at, description, verdict))));
+            case VmEvent.GuestCheckChanged changed -> withVm(state, GuestChecks.apply(vm, changed));
             case VmEvent.ProblemEnded _ -> withVm(state, vm.withProblem(Optional.empty()));
             case VmEvent.BackOffBegan(_, var last, var delay) -> new BackingOff(vm, last, delay);
             case VmEvent.VmStabilized(_, var epoch) ->
@@ -291,7 +292,8 @@ public final class VmEventHandler {
                     withVm(state, vm.withCompletedFailover(report));
             case VmEvent.VmStopped _ ->
                     new Stopped(
-                            vm.withoutBootOnce()
+                            GuestChecks.forget(vm)
+                                    .withoutBootOnce()
                                     .withConsecutiveFailures(0)
                                     .withPairingAttempts(0, List.of()));
             case VmEvent.VmDeleted(_, var last) ->

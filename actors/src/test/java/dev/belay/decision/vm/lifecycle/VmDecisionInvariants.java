@@ -232,6 +232,7 @@ public final class VmDecisionInvariants {
                         VmEvent.CopiesClosed _,
                         VmEvent.ComparisonCanceled _,
                         VmEvent.DataConfirmed _,
+                        VmEvent.GuestCheckChanged _,
                         VmEvent.CopiesCompared _,
                         VmEvent.CopyIncidentRecorded _ -> {
                     assertThat(upToDateServers(state))

@@ -61,4 +61,18 @@ class CommonCpuFlagsTest {
         assertThat(new CommonCpuFlags(backupSpec, List.of(AMD)).restorableFlags())
                 .containsExactly("ssbd");
     }
+
+    @Test
+    void selectsTlbFlushOnlyIfEveryServerIsKnownToBeIntel() {
+        var windowsVm = VM.withGuestOs(GuestOs.WINDOWS);
+        var intel = serverWithCpu("GenuineIntel", "hv-tlbflush");
+        var amd = serverWithCpu("AuthenticAMD", "hv-tlbflush");
+
+        assertThat(new CommonCpuFlags(windowsVm, List.of(intel, intel)).automaticFlags())
+                .contains("hv-tlbflush");
+        for (var other : List.of(amd, Optional.<QemuInfo>empty())) {
+            assertThat(new CommonCpuFlags(windowsVm, List.of(intel, other)).automaticFlags())
+                    .containsExactly("hv-ipi", "hv-stimer");
+        }
+    }
 }

@@ -58,4 +58,16 @@ class ResourceConflictsTest {
                     .hasSize(path.contains("/x/") ? 0 : 1);
         }
     }
+
+    @Test
+    void diskConflictDoesNotNameHiddenVm() {
+        var spec = vmWithLocalDisk(new VmName("own"), "alpha").spec();
+        var hidden =
+                ResourceConflicts.VmResources.of(
+                        vmWithLocalDisk(new VmName("payroll"), "alpha").spec());
+
+        assertThat(ResourceConflicts.validate(spec, List.of(hidden), _ -> "another VM").toString())
+                .contains("another VM already uses")
+                .doesNotContain("payroll");
+    }
 }

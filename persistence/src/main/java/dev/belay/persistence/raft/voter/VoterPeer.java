@@ -2,7 +2,7 @@ package dev.belay.persistence.raft.voter;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
@@ -295,7 +295,8 @@ public final class VoterPeer implements AutoCloseable {
 
     private static void checkPortFree(URI address) throws IOException {
         var host = InetAddress.getByName(address.getHost());
-        try (var socket = new ServerSocket()) {
+        // It must not listen: a child process may inherit it for a moment, and block the real bind.
+        try (var socket = new Socket()) {
             socket.setReuseAddress(true);
             socket.bind(new java.net.InetSocketAddress(host, address.getPort()));
         } catch (IOException e) {
