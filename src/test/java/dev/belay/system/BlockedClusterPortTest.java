@@ -7,7 +7,6 @@ import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.time.Instant;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -26,17 +25,22 @@ class BlockedClusterPortTest {
         var cluster = new ClusterDriver(lab);
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
         long epoch = cluster.epoch("web");
+        // A member is new, and gets more time, until it has answered a routine check.
+        await().during(Duration.ofSeconds(15))
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> cluster.epoch("web") == epoch);
 
         runNft(
                 "add table inet port; add chain inet port c { type filter hook input priority 0; }; add rule inet port c tcp dport 7355 drop; add rule inet port c tcp sport 7355 drop");
-        var blockedAt = Instant.now();
+
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
                         Files.readString(lab.logFile("alpha"))
                                 .concat(Files.readString(lab.logFile("bravo")))
                                 .contains("downing pekko"));
-        System.out.println(
-                "The blocked node was downed after " + Duration.between(blockedAt, Instant.now()));
+        assertThat(lab.processStartCount("witness"))
+                .as("the witness has not given up by itself yet")
+                .isOne();
         runNft("delete table inet port");
         lab.awaitReady(ClusterDriver.TIMEOUT);
 

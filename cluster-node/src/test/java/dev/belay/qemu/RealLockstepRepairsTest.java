@@ -37,6 +37,9 @@ class RealLockstepRepairsTest {
     @Test
     void repairsAreDisabledForQemuThatIgnoresThem(@TempDir Path directory) {
         var settings = QemuLab.settings(directory, "alpha", "BELAY_QEMU");
+        TestProgram.writeScript(
+                directory.resolve("swtpm"),
+                "#!/bin/sh\nexec '%s' \"$@\"\n".formatted(settings.swtpm()));
         var otherBuild =
                 TestProgram.writeScript(
                         directory.resolve("qemu"),

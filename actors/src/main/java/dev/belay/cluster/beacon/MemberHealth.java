@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param unanswered how long a heartbeat's reply has been awaited, or 0
  * @param needsReply whether beacons were lost since the last reply
  * @param reconnecting for how long beacons have arrived again since then
- * @param mayBeSlow whether either node has lacked CPU time during this wait
+ * @param unexcused for how much of the end of that wait both nodes have had CPU time
  * @param isNew whether the member has never replied
  */
 record MemberHealth(
@@ -20,10 +20,10 @@ record MemberHealth(
         int unanswered,
         boolean needsReply,
         int reconnecting,
-        boolean mayBeSlow,
+        int unexcused,
         boolean isNew) {
     /** A new member gets extra time for the first connection. */
-    static final MemberHealth INITIAL = new MemberHealth(-4, 0, false, 0, false, true);
+    static final MemberHealth INITIAL = new MemberHealth(-4, 0, false, 0, 0, true);
 
     /** Actors that have CPU time and do not answer for 5 s are stuck, or their port is blocked. */
     static final int MAX_UNANSWERED = 25;
@@ -44,16 +44,14 @@ record MemberHealth(
     MemberHealth afterTick(
             Optional<Contact> contact, boolean hasReplied, boolean isCheckDue, boolean isStarved) {
         int waited = hasReplied ? 0 : unanswered;
-        boolean isSlow =
-                (mayBeSlow && !hasReplied)
-                        || isStarved
-                        || contact.filter(Contact::isStarved).isPresent();
-        int limit = isSlow || isNew ? MAX_UNANSWERED_IF_SLOW : MAX_UNANSWERED;
+        boolean isSlow = isNew || isStarved || contact.filter(Contact::isStarved).isPresent();
+        int waitedWithCpu = hasReplied || isSlow ? 0 : unexcused;
+        boolean isStuck = waitedWithCpu >= MAX_UNANSWERED || waited >= MAX_UNANSWERED_IF_SLOW;
         boolean sawLoss =
                 contact.filter(beacons -> !beacons.isLossless()).isPresent()
                         || (needsReply && !hasReplied);
         long beaconAge =
-                contact.filter(_ -> !sawLoss && waited < limit)
+                contact.filter(_ -> !sawLoss && !isStuck)
                         .map(Contact::missed)
                         .orElse(Long.MAX_VALUE);
         boolean awaitsReply = waited > 0 || isCheckDue || beaconAge >= Contact.OVERDUE_AFTER_MISSED;
@@ -65,7 +63,7 @@ record MemberHealth(
                 awaitsReply ? waited + 1 : 0,
                 sawLoss,
                 sawLoss && !hasReplied && silence >= Contact.OVERDUE_AFTER_MISSED ? heardAgain : 0,
-                isSlow && awaitsReply,
+                awaitsReply ? waitedWithCpu + 1 : 0,
                 isNew && !hasReplied);
     }
 

@@ -18,7 +18,7 @@ class MemberHealthTest {
     private int allowance;
     private boolean isStarved;
     private Contact contact = Contact.first(new Beacon(7, 1, 1000, true, 0, SUMMARY));
-    private MemberHealth health = new MemberHealth(0, 0, false, 0, false, false);
+    private MemberHealth health = new MemberHealth(0, 0, false, 0, 0, false);
 
     private void receive(long echo, boolean peerLostNothing) {
         contact =
@@ -177,16 +177,15 @@ class MemberHealthTest {
     }
 
     @Test
-    void starvationOfEitherNodeExtendsOnlyTheCurrentWait() {
+    void waitCountsFromTheEndOfThisNodesStarvation() {
         isStarved = true;
         tick(false, true);
-        isStarved = false;
         beacons(10 * MemberHealth.MAX_UNANSWERED);
+        isStarved = false;
+        beacons(MemberHealth.MAX_UNANSWERED - 1);
         assertThat(health.silence()).isZero();
 
-        tick(true, false);
-        tick(false, true);
-        beacons(MemberHealth.MAX_UNANSWERED + 5);
+        beacons(6);
         assertThat(health.silence()).isGreaterThan(4);
     }
 
