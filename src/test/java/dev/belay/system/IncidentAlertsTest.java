@@ -8,6 +8,7 @@ import dev.belay.lab.LabOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -15,6 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Counts the alerts of planned work and of real incidents, from all nodes. */
 @Tag("failover")
 class IncidentAlertsTest {
+    private static final Duration ALERT_DELAY = Duration.ofSeconds(20);
+
     @Test
     void plannedWorkIsSilentAndEachIncidentAlertsOnce(@TempDir Path directory) throws IOException {
         var file = Files.createFile(directory.resolve("alerts"));
@@ -34,6 +37,14 @@ class IncidentAlertsTest {
             cluster.awaitField("web", "protection", "^PROTECTED");
 
             cluster.belay("vm move web --wait " + cluster.otherServer(cluster.serverOf("web")));
+            cluster.awaitField("web", "protection", "^PROTECTED");
+            var maintained = cluster.serverOf("web");
+            cluster.belay("server maintenance " + maintained);
+            cluster.awaitEvacuated(maintained);
+            await().during(ALERT_DELAY)
+                    .atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> Files.size(file) == 0);
+            cluster.belay("server activate " + maintained);
             cluster.awaitField("web", "protection", "^PROTECTED");
             drill(cluster, cluster.serverOf("web"));
             cluster.awaitField("web", "protection", "^PROTECTED");

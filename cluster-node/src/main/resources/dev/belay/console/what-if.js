@@ -19,10 +19,11 @@ export function view({ overview: { node: ownNode, status, nodes, vms }, me, fore
   const isDrill = drill?.stage === 'CUT' || drill?.stage === 'RETURNING';
   // A forecast says nothing about a failure in progress: show the VMs as they are.
   if (isDrill || nodes.some((node) => node.name === name && isLost(node))) {
-    const title = drill?.secondsLeft ? `Drill: ${drill.secondsLeft} s left` : `Drill: waiting for ${name} to return`;
+    const isAway = drill?.stage === 'CUT' || nodes.some((node) => node.name === name && isLost(node));
+    const title = drill?.secondsLeft ? `Drill: ${drill.secondsLeft} s left` : `Drill: waiting for ${isAway ? `${name} to return` : 'guests to boot'}`;
     return html`${tabs}
       ${isDrill ? headline('warn', '!', title, drill.sentence) : headline('bad', '✕', `${name} is unavailable`, status.sentence)}
-      ${map(nodes, vms, (vm) => said(isDrill && vm.condition === 'PROTECTED' && [vm.primary, vm.secondary].includes(name) ? { ...vm, condition: 'UNPROTECTED' } : vm))}
+      ${map(nodes, vms, (vm) => said(isDrill && isAway && vm.condition === 'PROTECTED' && [vm.primary, vm.secondary].includes(name) ? { ...vm, condition: 'UNPROTECTED' } : vm))}
       ${drill?.stage ? tried(drill) : nothing}`;
   }
   const fates = new Map(forecast.fates.map((fate) => [fate.vm, fate]));

@@ -174,7 +174,7 @@ public record AlertTracker(
         var next = new HashMap<String, TrackedProblem>();
         var alerts = new ArrayList<Alert>();
         var nextUrgentSince = new HashMap<>(urgentSince);
-        for (var concern : concerns) {
+        for (var concern : RestartIncidents.merge(concerns)) {
             nextUrgentSince.compute(
                     concern.id(),
                     (_, since) ->
@@ -229,7 +229,8 @@ public record AlertTracker(
                         .flatMap(problem -> problem.reported().stream())
                         .filter(open ->
                                 !open.id().equals(concern.id())
-                                        && (!concern.needsAttention() || isAboutVmCondition(open)))
+                                        && (!concern.needsAttention()
+                                                || open.kind() == Concern.Kind.VM))
                         .anyMatch(
                                 open -> !isWorse(concern, open) && outcomeOf.apply(open).isEmpty());
     }

@@ -33,6 +33,9 @@ public record Concern(
         boolean planned) {
     public static final String DRILL_ID_PREFIX = "drilling/";
 
+    /** Begins the ID of the notice that a health check has restarted a VM. */
+    public static final String RESTART_ID_PREFIX = "restarted/";
+
     /** Begins the ID of a concern about the condition of the VMs that it lists. */
     public static final String VM_ID_PREFIX = "vm/";
 

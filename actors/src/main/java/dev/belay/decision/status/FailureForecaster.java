@@ -15,10 +15,12 @@ import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -39,6 +41,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Predicts what would happen if a node failed now. It runs the real state machines on copies of
@@ -98,10 +101,13 @@ public final class FailureForecaster {
                         .isPresent();
     }
 
-    private static boolean endsWith(ObservedNode failedNode, Present vmState) {
+    private static boolean endsWith(
+            ObservedNode failedNode, Present vmState, ObservedCluster cluster) {
         return !(vmState instanceof Lockstep)
                 && ReplicaIds.current(vmState)
                         .filter(replica -> !replica.server().equals(failedNode.name()))
+                        .flatMap(replica -> cluster.view().server(replica.server()))
+                        .filter(ServerView::acceptsWork)
                         .isEmpty();
     }
 
@@ -112,14 +118,18 @@ public final class FailureForecaster {
                 .map(vmState ->
                         new VmForecast(
                                 vmState.name(),
-                                endsWith(node, vmState) ? Outcome.STAYS_DOWN : Outcome.PAUSES,
+                                endsWith(node, vmState, cluster)
+                                        ? Outcome.STAYS_DOWN
+                                        : Outcome.PAUSES,
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
                                 OnlyCopy.isOn(vmState, node.name())
                                         ? "Down until %s and quorum are back."
                                                 .formatted(node.name())
-                                        : describePause(vmState.spec())))
+                                        : endsWith(node, vmState, cluster)
+                                                ? "Down until quorum is back."
+                                                : describePause(vmState.spec())))
                 .toList();
     }
 
@@ -287,7 +297,7 @@ public final class FailureForecaster {
                 next instanceof Pairing pairing
                         ? Optional.of(pairing.candidate())
                         : Optional.empty(),
-                expectedRecoveryMs(outcome)
+                expectedRecoveryMs(outcome, vmState.vm())
                         .or(() ->
                                 Optional.of(TYPICAL_RESTART_MS).filter(_ -> lockLease.isPositive()))
                         // An earlier failover may have included the wait already.
@@ -334,9 +344,13 @@ public final class FailureForecaster {
                         : "");
     }
 
-    private Optional<Long> expectedRecoveryMs(Outcome outcome) {
+    private Optional<Long> expectedRecoveryMs(Outcome outcome, Vm vm) {
         return switch (outcome) {
-            case RESTARTS -> longestRestartMs;
+            case RESTARTS ->
+                    failoverMs(vm)
+                            .filter(_ -> GuestChecks.isExpectedToPass(vm))
+                            .max(Comparator.naturalOrder())
+                            .or(() -> longestRestartMs);
             case TAKEN_OVER -> longestTakeoverMs;
             case KEEPS_RUNNING, STAYS_DOWN, PAUSES -> Optional.empty();
         };
@@ -344,19 +358,33 @@ public final class FailureForecaster {
 
     /**
      * Returns the duration of the longest unplanned failover to another server, among either the
-     * lockstep VMs or all other VMs.
+     * lockstep VMs or all other VMs. The boot time of one guest says nothing about another, so only
+     * the quickest of those with a health check counts.
      */
     private static Optional<Long> longestFailoverMs(
             ObservedCluster cluster, boolean forLockstepVms) {
-        return cluster.vms().stream()
-                .map(Present::vm)
-                .filter(vm -> (vm.spec().level() == ProtectionLevel.SYSTEM) == forLockstepVms)
-                .flatMap(vm -> vm.failoverReports().stream())
+        var vms =
+                cluster.vms().stream()
+                        .map(Present::vm)
+                        .filter(vm ->
+                                (vm.spec().level() == ProtectionLevel.SYSTEM) == forLockstepVms)
+                        .toList();
+        return vms.stream()
+                .filter(vm -> !GuestChecks.isExpectedToPass(vm))
+                .flatMap(FailureForecaster::failoverMs)
+                .max(Comparator.naturalOrder())
+                .or(() ->
+                        vms.stream()
+                                .flatMap(FailureForecaster::failoverMs)
+                                .min(Comparator.naturalOrder()));
+    }
+
+    private static Stream<Long> failoverMs(Vm vm) {
+        return vm.failoverReports().stream()
                 .filter(report ->
                         !report.isPlanned()
                                 && report.to().filter(to -> !to.equals(report.from())).isPresent())
                 .flatMap(report -> report.duration().stream())
-                .max(Comparator.naturalOrder())
                 .map(Duration::toMillis);
     }
 }

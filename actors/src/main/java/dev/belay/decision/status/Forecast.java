@@ -61,7 +61,9 @@ public record Forecast(
                         .count();
         var effect =
                 someVmsKeepRunning
-                        ? "only VMs with a single disk copy keep running"
+                        ? vmForecasts.isEmpty()
+                                ? "all VMs keep running on their single disk copy, without quorum"
+                                : "only VMs with a single disk copy keep running"
                         : downCount == 0
                                 ? ALL_PAUSE
                                 : downCount == vmForecasts.size()

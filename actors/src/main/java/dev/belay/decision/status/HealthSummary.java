@@ -1,11 +1,14 @@
 package dev.belay.decision.status;
 
 import dev.belay.decision.Component.Health;
+import dev.belay.decision.vm.state.GuestChecks;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * The overall health of the cluster.
@@ -64,6 +67,7 @@ public record HealthSummary(
                         : downVms.isEmpty()
                                 ? drillNotice
                                         .map(Concern::title)
+                                        .or(() -> describeBootingVms(cluster))
                                         .orElseGet(() ->
                                                 describeRunningVms(
                                                         activeCount,
@@ -85,6 +89,19 @@ public record HealthSummary(
             return Health.FAILED;
         }
         return degradedCount > 0 || problemCount > 0 ? Health.DEGRADED : Health.HEALTHY;
+    }
+
+    private static Optional<String> describeBootingVms(ObservedCluster cluster) {
+        var names =
+                cluster.vms().stream()
+                        .filter(GuestChecks::isBooting)
+                        .map(VmState.Present::name)
+                        .toList();
+        return names.isEmpty()
+                ? Optional.empty()
+                : Optional.of(
+                        "%s %s booting"
+                                .formatted(Phrases.joinNames(names), Phrases.isOrAre(names)));
     }
 
     private static String describeDownVms(

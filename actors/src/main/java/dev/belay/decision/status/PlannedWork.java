@@ -72,8 +72,9 @@ record PlannedWork(ObservedCluster cluster) {
         if (node.state() instanceof ServerState.Registered registered
                 && registered.maintenance().isPresent()
                 && node.status() != ObservedNode.Status.QUARANTINED) {
-            return concern.asPlanned(
-                    concern.downVms().isEmpty() ? Urgency.NONE : concern.urgency());
+            var note = node.status().isLost() ? " It is in maintenance mode." : "";
+            return concern.withText(concern.title(), concern.explanation() + note)
+                    .asPlanned(concern.downVms().isEmpty() ? Urgency.NONE : concern.urgency());
         }
         return node.state() instanceof ServerState.Fenced fenced
                         && fenced.proof().kind() == FencingProof.Kind.VMS_TERMINATED

@@ -70,7 +70,9 @@ record RootCause(
                                 || lostServer
                                         .filter(server -> hasReplicaOn(state, server))
                                         .isPresent()
-                                || (fixChangesView && wouldImprove(state, fixedView)))
+                                || (fixChangesView
+                                        && (wouldImprove(state, fixedView)
+                                                || hasNoOtherSecondServer(state, view))))
                 .toList();
     }
 
@@ -133,6 +135,20 @@ record RootCause(
                 || lostServer
                         .filter(server -> needsSecondServer(state) && isAllowedOn(state, server))
                         .isPresent();
+    }
+
+    /** Returns whether only this server, which may be in maintenance mode, could protect the VM. */
+    private boolean hasNoOtherSecondServer(Present state, ClusterView view) {
+        return kind == Kind.SERVER
+                && state instanceof VmState.Running
+                && needsSecondServer(state)
+                && view.servers().stream()
+                        .map(ClusterView.ServerView::name)
+                        .filter(server ->
+                                isAllowedOn(state, server) && !hasReplicaOn(state, server))
+                        .map(ServerName::value)
+                        .toList()
+                        .equals(List.of(subject));
     }
 
     private static boolean hasReplicaOn(Present state, ServerName server) {

@@ -341,4 +341,30 @@ class AlertTrackerTest {
         assertThat(node.sentTitles).hasSize(isGone ? 1 : 0);
         assertThat(node.tracker.trackedIds()).isEmpty();
     }
+
+    @Test
+    void guestThatStaysDownAfterItsRestartIsOneIncident() {
+        var notice = Concern.notice("restarted/web", Kind.VM, "restarted", "", "");
+        var down =
+                new Concern(
+                        "vm/web",
+                        Kind.VM,
+                        Urgency.NOW,
+                        Optional.empty(),
+                        "down",
+                        "",
+                        "",
+                        List.of(new VmName("web")),
+                        List.of());
+        var node = new SimulatedNode();
+        node.outcomeOfVanishedConcern = Optional.empty();
+        node.runFor(Duration.ofMinutes(1), true, notice);
+        node.runFor(Duration.ofMinutes(14), true, notice, down);
+        node.runFor(Duration.ofHours(1), true, down);
+        node.outcomeOfVanishedConcern = Optional.of(Alert.Transition.RESOLVED);
+        node.runFor(Duration.ofMinutes(1), true);
+
+        assertThat(node.sentTitles).hasSize(3).startsWith("restarted").endsWith("Resolved: down");
+        assertThat(Set.copyOf(node.sentIncidentKeys)).hasSize(1);
+    }
 }

@@ -56,8 +56,8 @@ final class AlertText {
         var concern = alert.concern();
         return alert.isResolution()
                 ? (alert.transition() == Alert.Transition.CLOSED
-                                ? "Not fixed, but the affected VM, node or schedule was stopped or removed. Original problem: "
-                                : "Resolved. Original problem: ")
+                                ? "Not fixed, but the affected VM, node or schedule was stopped or removed. The problem was: "
+                                : "Resolved. The problem was: ")
                         + PlainText.maskControlCharacters(concern.explanation())
                         + (concern.affectedVms().isEmpty()
                                 ? ""

@@ -23,6 +23,7 @@ import dev.belay.model.WireNames;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -141,7 +142,7 @@ record ServerResource(
                 fields.text(
                                 "state",
                                 MAX_NAME_LENGTH,
-                                "the state that belay server list showed",
+                                "one of " + String.join(", ", new TreeSet<>(STATES)),
                                 STATES::contains)
                         .orElse(server.state());
         var incarnation = fields.number("incarnation", 0, Integer.MAX_VALUE, Optional.of(0));

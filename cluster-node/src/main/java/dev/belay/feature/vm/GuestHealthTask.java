@@ -86,7 +86,7 @@ public final class GuestHealthTask {
                 .max(Comparator.comparing(Failover::startedAt))
                 .map(restart ->
                         Concern.notice(
-                                "restarted/" + state.name(),
+                                Concern.RESTART_ID_PREFIX + state.name(),
                                 Concern.Kind.VM,
                                 state.name() + " was restarted after a failed health check",
                                 "Belay powered it off because " + restart.cause() + ".",
