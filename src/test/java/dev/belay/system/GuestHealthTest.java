@@ -144,7 +144,8 @@ class GuestHealthTest {
 
         assertThat(cluster.vm("blank").path("failovers").asInt()).isEqualTo(1);
         assertThat(cluster.lastFailoverReport("blank").path("guest").asText()).isEqualTo("FAILING");
-        assertThat(cluster.lastFailoverReport("blank").hasNonNull("totalMs")).isFalse();
+        // Released clients would otherwise show it as in progress for ever.
+        assertThat(cluster.lastFailoverReport("blank").hasNonNull("totalMs")).isTrue();
         assertThat(lab.get("/api/v1/concerns").orElseThrow().path("concerns"))
                 .anyMatch(concern ->
                         concern.path("id").asText().equals("vm/blank")
