@@ -42,6 +42,7 @@
     <!-- JVMs for the untagged tests of actors and cluster-node. More than one needs Maven itself to run on Java 25. -->
     <belay.forks>1</belay.forks>
     <belay.test.jit>-XX:TieredStopAtLevel=1</belay.test.jit>
+    <belay.test.heap>512m</belay.test.heap>
     <!-- The build directory of each module. ./belay runs Error Prone in another one, beside the tests. -->
     <belay.target>target</belay.target>
     <!-- The console's libraries that only npm has. cluster-node fetches them; each has a SHA-512 of its tarball. -->
@@ -638,7 +639,7 @@
           <!-- reuseForks=false would load test classes in Maven's own, older JVM. -->
           <reuseForks>true</reuseForks>
           <!-- Most tests wait more than they compute, and what the optimizing compiler takes from them has elections time out. -->
-          <argLine>-Xmx512m ${belay.test.jit} -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
+          <argLine>-Xmx${belay.test.heap} ${belay.test.jit} -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
           <environmentVariables>
             <!-- The locale that the launcher gives Belay. In the C locale, Java accepts only ASCII file names. -->
             <LC_ALL>C.UTF-8</LC_ALL>

@@ -14,6 +14,8 @@
   <properties>
     <!-- The explorer runs long enough to benefit from the optimizing JIT compiler. -->
     <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
+    <!-- One JVM may hold the explorer's states and ArchUnit's model of the whole product at once. -->
+    <belay.test.heap>1g</belay.test.heap>
   </properties>
   <dependencies>
     <dependency>
