@@ -114,7 +114,10 @@ class ConsoleFleetTest {
         browser.saveScreenshots("nodes");
         browser.click("Overview");
         browser.awaitText(".concerns", "Arm failover");
-        assertThat(browser.visibleText("main")).doesNotContain("belay ");
+        // No button can create the first user, because that needs root on a server.
+        assertThat(browser.visibleText("main"))
+                .containsOnlyOnce("belay ")
+                .contains("belay user add");
         browser.saveScreenshots("remedy");
         browser.submitDialogAndAwaitClose("Arm failover");
         browser.click("Administration");

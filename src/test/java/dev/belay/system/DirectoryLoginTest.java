@@ -244,12 +244,7 @@ class DirectoryLoginTest {
                 .doesNotContain("leaked");
         change(Map.of("userAttribute", "objectClass"));
         assertThat(
-                        LoginLab.send(
-                                        lab,
-                                        "POST",
-                                        PATH + "/test",
-                                        adminToken,
-                                        Map.of("user", "person"))
+                        LoginLab.send(lab, "POST", PATH + "/test?user=person", adminToken, Map.of())
                                 .body()
                                 .toString())
                 .containsPattern("several users have this name: CN=.* and CN=");
