@@ -17,6 +17,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <linux/input.h>
 #include <linux/random.h>
 #include <netinet/in.h>
@@ -385,7 +386,21 @@ static void await_power_button(void) {
     }
 }
 
-// As much of a guest agent as sets the clock: each order is a line, and each answer another.
+// Carries out one of the three commands guest-fsfreeze-…. The file /tmp/frozen exists during a freeze.
+static void answer_freeze(int host, const char *line) {
+    if (strstr(line, "-status")) {
+        dprintf(host, "{\"return\": \"%s\"}\n", access("/tmp/frozen", F_OK) == 0 ? "frozen" : "thawed");
+        return;
+    }
+    bool thaws = strstr(line, "-thaw");
+    int data = open("/data", O_RDONLY), count = ioctl(data, thaws ? FITHAW : FIFREEZE, 0) == 0;
+    close(data);
+    if (thaws) unlink("/tmp/frozen");
+    else if (count) close(creat("/tmp/frozen", 0644));
+    dprintf(host, "{\"return\": %d}\n", count);
+}
+
+// As much of a guest agent as sets the clock and freezes /data: each order is a line, and each answer another.
 static void serve_host(void) {
     char line[512], path[32];
     int fd = -1;
@@ -411,7 +426,8 @@ static void serve_host(void) {
         struct timespec time = {value / 1000000000, value % 1000000000};
         bool sets = strstr(line, "guest-set-time");
         if (sets && clock_settime(CLOCK_REALTIME, &time) != 0) die("clock_settime");
-        dprintf(fd, sets ? "{\"return\": {}}\n" : "{\"return\": %lld}\n", value);
+        if (strstr(line, "guest-fsfreeze-")) answer_freeze(fd, line);
+        else dprintf(fd, sets ? "{\"return\": {}}\n" : "{\"return\": %lld}\n", value);
         length = 0;
     }
 }

@@ -22,19 +22,15 @@ class HungTargetTest {
     @ValueSource(booleans = {false, true})
     void hungTargetDelaysOnlyItsOwnJob(boolean hangsDuringCopy, @TempDir Path directory)
             throws IOException {
-        var hung = Files.createDirectory(directory.resolve("hung"));
+        var hung = directory.resolve("hung");
         var healthy = Files.createDirectory(directory.resolve("healthy"));
-        var image = directory.resolve("hung.img").toString();
-        Script.run("truncate", "-s", "256M", image);
-        Script.run("mkfs.ext4", "-q", image);
-        // A lab's nodes see only what was mounted before they started.
-        Script.run("mount", "-o", "loop", image, hung.toString());
-        try (var lab =
-                Lab.up(
-                        LabOptions.of("hungtarget", 2, 1)
-                                .withSettings("belay.storage.backup-target-timeout = 15s")
-                                .withStartupTimeout(ClusterDriver.TIMEOUT)
-                                .boundToThisProcess())) {
+        try (var storage = FreezableDirectory.create(hung);
+                var lab =
+                        Lab.up(
+                                LabOptions.of("hungtarget", 2, 1)
+                                        .withSettings("belay.storage.backup-target-timeout = 15s")
+                                        .withStartupTimeout(ClusterDriver.TIMEOUT)
+                                        .boundToThisProcess())) {
             var cluster = new ClusterDriver(lab);
             var _ = ChecksummedVm.create(cluster, "web", "{}");
             cluster.belay("backup target set hung " + hung);
@@ -48,8 +44,7 @@ class HungTargetTest {
                                         .anyMatch(backup ->
                                                 Files.exists(backup.path().resolve("data.qcow2"))));
             }
-            Script.run("fsfreeze", "--freeze", hung.toString());
-            try {
+            try (var _ = storage.freeze()) {
                 cluster.belay("backup job set first --target hung --all");
                 await().atMost(ClusterDriver.TIMEOUT)
                         .untilAsserted(() ->
@@ -60,8 +55,6 @@ class HungTargetTest {
 
                 awaitSaved(lab, "/1/vms/0");
                 cluster.belay("vm snapshot web before");
-            } finally {
-                Script.run("fsfreeze", "--unfreeze", hung.toString());
             }
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() ->
@@ -69,8 +62,6 @@ class HungTargetTest {
                                     .noneMatch(BackupDirectory::isUnfinished));
             cluster.belay("backup job run first");
             awaitSaved(lab, "/0/vms/0");
-        } finally {
-            Script.run("umount", "--lazy", hung.toString());
         }
     }
 

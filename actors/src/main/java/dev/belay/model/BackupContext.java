@@ -18,6 +18,7 @@ import java.util.Optional;
  *     follow "because"; empty for a trusted copy
  * @param earlierVmIds the IDs that this VM had before it was renamed or created again
  * @param renamedVmIds the IDs that other VMs had under this name, before they were renamed
+ * @param isFreezeReported whether the requester will tell if the guest's file systems were frozen
  */
 @RecordBuilder
 public record BackupContext(
@@ -29,7 +30,8 @@ public record BackupContext(
         @WireName("previous") List<StoredBackup> latestBackupPerServer,
         @Since(5) Optional<String> sourceDoubt,
         @Since(5) List<String> earlierVmIds,
-        @Since(5) List<String> renamedVmIds)
+        @Since(5) List<String> renamedVmIds,
+        @Since(5) boolean isFreezeReported)
         implements BackupContextBuilder.With {
     public BackupContext {
         sourceImages = List.copyOf(sourceImages);
@@ -55,6 +57,7 @@ public record BackupContext(
                 latestBackupPerServer,
                 Optional.empty(),
                 List.of(),
-                List.of());
+                List.of(),
+                false);
     }
 }

@@ -12,6 +12,8 @@ import java.util.Optional;
  * @param problem why the backup cannot be restored, if that is detectable without reading its
  *     images
  * @param sourceDoubt why the disk copy that was read may have been wrong
+ * @param freezeHeld whether the guest's file systems were frozen when the disks were captured;
+ *     empty if the VM was stopped, or if an older release took part
  */
 public record ListedBackup(
         @WireName("folder") String directory,
@@ -21,7 +23,8 @@ public record ListedBackup(
         long bytes,
         Optional<String> parent,
         Optional<String> problem,
-        @Since(5) Optional<String> sourceDoubt) {
+        @Since(5) Optional<String> sourceDoubt,
+        @Since(5) Optional<Boolean> freezeHeld) {
     public String name() {
         return directory.substring(directory.lastIndexOf('/') + 1);
     }

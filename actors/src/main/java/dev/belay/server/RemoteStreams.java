@@ -54,8 +54,12 @@ public record RemoteStreams(
      * the channel.
      */
     public Source<ByteString, NotUsed> readOnlySource() {
-        return Source.<ByteString>maybe()
-                .mapMaterializedValue(_ -> NotUsed.getInstance())
+        return sourceAfterSending(Source.empty());
+    }
+
+    /** Like {@link #readOnlySource}, but writes the input to the channel whenever it arrives. */
+    public Source<ByteString, NotUsed> sourceAfterSending(Source<ByteString, NotUsed> input) {
+        return input.concat(Source.<ByteString>maybe())
                 .via(Flow.fromSinkAndSourceCoupled(toGuest, fromGuest));
     }
 

@@ -24,6 +24,8 @@ import java.util.TreeMap;
  *     changed
  * @param sourceDoubt why the disk copy that was read may have been wrong; empty for a trusted
  *     backup
+ * @param freezeHeld whether the guest's file systems were frozen when the disks were captured;
+ *     empty if the VM was stopped, or if an older release took part
  */
 public record BackupManifest(
         int format,
@@ -37,7 +39,8 @@ public record BackupManifest(
         boolean unchanged,
         Optional<String> snapshot,
         Optional<Map<String, List<String>>> baselines,
-        Optional<String> sourceDoubt) {
+        Optional<String> sourceDoubt,
+        Optional<Boolean> freezeHeld) {
     public static final int FORMAT = 1;
 
     public BackupManifest {

@@ -55,6 +55,7 @@ public final class BackupWriter {
 
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
+    private Optional<Boolean> freezeHeld = Optional.empty();
     private Optional<BackupManifest> parentManifest = Optional.empty();
     private final Map<String, List<String>> baselines = new TreeMap<>();
     private final Set<Path> clonedImages = new HashSet<>();
@@ -96,7 +97,8 @@ public final class BackupWriter {
                 unchanged,
                 snapshotName(),
                 Optional.of(baselines),
-                series.context().sourceDoubt());
+                series.context().sourceDoubt(),
+                freezeHeld);
     }
 
     public Optional<String> snapshotName() {
@@ -222,6 +224,10 @@ public final class BackupWriter {
     /** Returns the space that a restore needs, if that is known without measuring the images. */
     public Optional<Long> knownRestoredBytes() {
         return parentManifest.filter(_ -> unchanged).map(BackupManifest::restoredBytes);
+    }
+
+    public void setFreezeHeld(boolean hasHeld) {
+        freezeHeld = Optional.of(hasHeld);
     }
 
     /** Records that no disk differs from the parent backup. */

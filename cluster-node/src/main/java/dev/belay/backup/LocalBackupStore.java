@@ -124,7 +124,8 @@ public final class LocalBackupStore implements BackupStore {
                         : manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
                 manifest.parent(),
                 knownDamage.find(backup),
-                manifest.sourceDoubt());
+                manifest.sourceDoubt(),
+                manifest.freezeHeld());
     }
 
     @Override

@@ -11,7 +11,7 @@ import { bytes, time } from './words.js';
 /** @import { Session, Task, Vm } from './types.js' */
 
 /**
- * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string, state: string, vmId: string, detaches: string[], sourceDoubt?: ?string}} Backup
+ * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string, state: string, vmId: string, detaches: string[], sourceDoubt?: ?string, freezeHeld?: ?boolean}} Backup
  * @typedef {{vm: string, to: string, keep: ?number, at: string, zone: string, next: string, saved: ?{ended: string}, failed: ?{remark: string}, savedRemoved: boolean}} Plan
  */
 
@@ -134,6 +134,8 @@ const row = (vm, me, backup) => {
     ${operatesAllVms(me) ? clone(vm, backup) : nothing}`);
 };
 
+const consistency = (/** @type {Backup} */ { freezeHeld }) => (freezeHeld ? ', file systems frozen' : freezeHeld === false ? ', crash-consistent' : '');
+
 /** @type {Record<string, string>} */
 const PROBLEMS = { SAVED: 'Damaged', FAILED: 'Failed', UNAVAILABLE: 'Unavailable', MISSING: 'Missing' };
 
@@ -143,7 +145,7 @@ export const backupItem = (vm, me, backup, actions) => {
   if (backup.state === 'SAVING') return item(backup.name, `${kind}, ${time(backup.created)}, being saved`, nothing);
   return item(
     backup.name,
-    html`${kind}, ${time(backup.created)}${backup.servers.length ? `, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}` : ''}
+    html`${kind}, ${time(backup.created)}${consistency(backup)}${backup.servers.length ? `, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}` : ''}
       ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${explain(backup.problem)}</span>` : nothing}
       ${backup.sourceDoubt ? html`<span class="refusal">Doubtful, because ${backup.sourceDoubt}.</span>` : nothing}`,
     html`${backup.problem ? nothing : actions}

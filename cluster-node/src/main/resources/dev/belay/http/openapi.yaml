@@ -2828,7 +2828,7 @@ components:
         pruningFailed: {type: boolean, description: 'Whether older off-site copies could not be removed after a successful copy'}
     Backup:
       type: object
-      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches, sourceDoubt]
+      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches, sourceDoubt, freezeHeld]
       properties:
         name: {type: string}
         snapshot: {type: boolean}
@@ -2843,6 +2843,7 @@ components:
         vmId: {type: string, description: Tells its VM from others with the same name}
         detaches: {type: array, items: {type: string}, description: The disks that a revert to it would detach}
         sourceDoubt: {type: string, nullable: true, description: Why the disk copy that it was read from may have been wrong. Null for a trusted backup}
+        freezeHeld: {type: boolean, nullable: true, description: "Whether the guest's file systems were frozen when the disks were captured. Null if the VM was stopped, or if release 0.4.0 or older took part"}
     Plan:
       type: object
       properties:

@@ -46,7 +46,10 @@ public enum ClusterFeature {
      * The cluster log records when a guest has passed its health check, and nodes tell each other
      * of drills.
      */
-    PASSED_CHECKS(5);
+    PASSED_CHECKS(5),
+
+    /** A backup records whether the guest's file systems stayed frozen, also in lockstep. */
+    FREEZE_REPORTS(5);
 
     private final int version;
 

@@ -187,6 +187,7 @@ public record BackupList(Session session) {
                         "series",
                         "created",
                         "type",
+                        "frozen",
                         "sizeMiB",
                         "servers",
                         "problem");
@@ -207,6 +208,7 @@ public record BackupList(Session session) {
         if (row.hasNonNull("sourceDoubt") && !row.hasNonNull("problem")) {
             row.put("problem", "doubtful, because " + row.path("sourceDoubt").asText());
         }
+        row.set("frozen", row.get("freezeHeld"));
         if (isStoredOnAnyServer(row)) {
             row.put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(), 1 << 20));
             row.put("type", row.hasNonNull("parent") ? "incremental" : "full");

@@ -70,7 +70,8 @@ public record BackupCatalog(
             State state,
             String vmId,
             @WireName("detaches") List<String> missingDisks,
-            Optional<String> sourceDoubt) {
+            Optional<String> sourceDoubt,
+            Optional<Boolean> freezeHeld) {
         boolean matches(String nameOrPath) {
             return name.equals(nameOrPath)
                     || (!directory.isEmpty()
@@ -237,6 +238,7 @@ public record BackupCatalog(
                 state,
                 owner.id(),
                 List.of(),
+                Optional.empty(),
                 Optional.empty());
     }
 
@@ -255,7 +257,8 @@ public record BackupCatalog(
                 State.SAVED,
                 owner.id(),
                 owner.disksNotIn(backup.name()),
-                backup.sourceDoubt());
+                backup.sourceDoubt(),
+                backup.freezeHeld());
     }
 
     /** Throws an API conflict error unless exactly one backup or snapshot matches. */

@@ -38,6 +38,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.javadsl.Source;
 import org.slf4j.Logger;
@@ -73,8 +74,10 @@ record BackupStarter(
         var spec = state.spec();
         boolean isStopped = state instanceof VmState.Stopped;
         var diskCopies = CompleteDiskCopies.of(state, reader.view());
+        boolean reportsFreeze = !isStopped && reader.supports(ClusterFeature.FREEZE_REPORTS);
         var historyContext =
                 history.contextFor(spec, parameters.directory(), options)
+                        .map(context -> context.withIsFreezeReported(reportsFreeze))
                         .map(context ->
                                 reader.supports(ClusterFeature.BACKUP_LINEAGE)
                                         ? context.withEarlierVmIds(history.earlierIds(spec.name()))
@@ -115,15 +118,21 @@ record BackupStarter(
                         .toList();
         var startReply =
                 isStopped
-                        ? startOnFirstAvailable(spec, jobs)
+                        ? startOnFirstAvailable(spec, jobs, Source.empty())
                                 .<Source<ProgressLine, ?>>map(
                                         progress -> endWhenStarted(spec, progress))
                         : new FileSystemFreeze(
-                                        new VmQueries(reader, servers)::openGuestStreams, system)
+                                        new VmQueries(reader, servers)::openGuestStreams,
+                                        system,
+                                        reportsFreeze)
                                 .withFrozenFileSystems(
                                         state,
                                         options.runsUnattended(),
-                                        () -> startOnFirstAvailable(spec, jobs));
+                                        report ->
+                                                startOnFirstAvailable(
+                                                        spec,
+                                                        jobs,
+                                                        reportsFreeze ? report : Source.empty()));
         boolean usesVss = !isStopped && spec.guestAgent() && spec.guestOs() == GuestOs.WINDOWS;
         return usesVss && !history.hasBackup(spec.name())
                 ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
@@ -172,11 +181,11 @@ record BackupStarter(
      * refuse, the reply lists their reasons.
      */
     private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(
-            VmSpec spec, List<BackupJob> jobs) {
+            VmSpec spec, List<BackupJob> jobs, Source<ProgressLine, NotUsed> freezeReport) {
         var extraTimeout = spec.hasWritableSharedDisk() ? SHARED_STORAGE_TIMEOUT : Duration.ZERO;
         var serversByRefusal = new LinkedHashMap<String, String>();
         for (var job : jobs) {
-            var reply = recordDiskJob(job, send(job, extraTimeout));
+            var reply = recordDiskJob(job, send(job, extraTimeout, freezeReport));
             if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason, _))) {
                 return reply.map(progress -> recordOnCompletion(job, progress));
             }
@@ -209,7 +218,8 @@ record BackupStarter(
                 : reply;
     }
 
-    private Reply<Source<ProgressLine, ?>> send(BackupJob job, Duration extraTimeout) {
+    private Reply<Source<ProgressLine, ?>> send(
+            BackupJob job, Duration extraTimeout, Source<ProgressLine, NotUsed> freezeReport) {
         var server = job.disks().server();
         if (!servers.reachableServers().contains(server)) {
             return Reply.conflict("the server is unreachable; bring it back online");
@@ -220,7 +230,7 @@ record BackupStarter(
                                     server,
                                     replyTo -> new ServerQueryHandler.StartBackup(job, replyTo),
                                     extraTimeout))
-                    .map(ProgressChannel::decode);
+                    .map(streams -> ProgressChannel.decode(streams, freezeReport));
         } catch (RuntimeException _) {
             return Reply.conflict(
                     "the request timed out; check that the server is up and the backup storage is responding");

@@ -42,6 +42,9 @@ public final class Backup {
 
     private static final int MAX_WARNINGS = 10;
 
+    /** Longer than the requester waits for the guest agent. */
+    private static final Duration FREEZE_REPORT_TIMEOUT = Duration.ofMinutes(1);
+
     private final BackupJob job;
     private final BackupTarget.Mount mount;
     private final BackupWriter writer;
@@ -52,6 +55,7 @@ public final class Backup {
     private final ProgressJob progressJob = new ProgressJob(this::cancel);
     private final ProgressStream reporter = progressJob.nonThrowingReporter();
     private final CompletableFuture<BulkQueue.Slot> queueSlot = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> freezeHeld = new CompletableFuture<>();
 
     /** Empty unless the backup was aborted. */
     private volatile String abortReason = "";
@@ -128,7 +132,7 @@ public final class Backup {
     }
 
     public ProgressChannel progressChannel() {
-        return new ProgressChannel(progressJob);
+        return new ProgressChannel(progressJob, report -> freezeHeld.complete(report.done()));
     }
 
     /**
@@ -168,6 +172,7 @@ public final class Backup {
             writer.removeAbandonedBackups();
             copy(disks, queue);
             source.release();
+            recordFreeze();
             var qemuImg = new QemuImg(settings, this::checkAbortAndRecordProgress);
             long bytes =
                     writer.knownRestoredBytes()
@@ -206,6 +211,16 @@ public final class Backup {
         } finally {
             var _ = queueSlot.thenAccept(BulkQueue.Slot::close);
             workerExited.countDown();
+        }
+    }
+
+    private void recordFreeze() {
+        if (job.context().filter(BackupContext::isFreezeReported).isPresent()) {
+            writer.setFreezeHeld(
+                    freezeHeld
+                            .completeOnTimeout(
+                                    false, FREEZE_REPORT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                            .join());
         }
     }
 
@@ -342,6 +357,7 @@ public final class Backup {
 
     private void cancel() {
         abort("The backup was canceled.");
+        freezeHeld.complete(false);
         var _ = queueSlot.thenAccept(BulkQueue.Slot::close);
         source.release();
     }

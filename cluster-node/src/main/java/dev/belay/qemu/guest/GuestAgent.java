@@ -16,6 +16,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -118,12 +119,22 @@ public final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /** Succeeds even when the agent rejects the command, provided that nothing is frozen. */
-    public void thawFileSystems() throws IOException {
+    /**
+     * Thaws the file systems, and throws only if they stay frozen.
+     *
+     * @return why the freeze had ended early, if it had. Windows reports that only now.
+     */
+    public Optional<String> thawFileSystems() throws IOException {
         var reply = execute("guest-fsfreeze-thaw");
-        if (!reply.has("return") && areFileSystemsFrozen()) {
+        if (reply.has("return")) {
+            return Optional.of("the guest agent found no frozen file system")
+                    .filter(_ -> reply.path("return").asInt() == 0);
+        }
+        if (areFileSystemsFrozen()) {
             throw refusalException(reply);
         }
+        return Optional.of(
+                "the guest agent reported: " + reply.path("error").path("desc").asText());
     }
 
     /** Returns false if the agent does not support freezing. */

@@ -126,7 +126,7 @@ final class GuestClock {
                 }
                 // This server did not request the freeze, so it is left over from a Belay crash or
                 // from before a migration.
-                agent.thawFileSystems();
+                var _ = agent.thawFileSystems();
                 log.warn("{}: thawed file systems that had been left frozen", replica.replicaId());
             }
             if (shouldSetClock(replica.spec().guestOs(), agent.guestTime(), Instant.now())) {

@@ -1,5 +1,8 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.input.FieldReader;
+import dev.belay.job.ProgressChannel;
+import dev.belay.job.ProgressLine;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.guest.GuestAgent;
@@ -7,14 +10,18 @@ import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a guest's file systems frozen for a backup until this session is closed. The session is a
- * {@link DataChannel} that carries no data and ends when the freeze ends.
+ * {@link DataChannel} that ends when the freeze ends. Any input also ends the freeze, and is
+ * answered with a {@link ProgressLine} that says whether it had held.
  *
  * <p>The freeze has a time limit, because any guest program that writes is blocked until the thaw.
  * If Belay crashes or the guest migrates during a freeze, {@link GuestClock} thaws the file systems
@@ -30,6 +37,7 @@ final class GuestFreezeSession implements DataChannel {
     private static final Duration MAX_FREEZE_DURATION = Duration.ofSeconds(8);
 
     private static final long THAW_RETRY_MILLIS = 1000;
+    private static final int MAX_REASON_LENGTH = 200;
 
     private final Replica replica;
     private final CountDownLatch thawRequested = new CountDownLatch(1);
@@ -37,6 +45,10 @@ final class GuestFreezeSession implements DataChannel {
     /** Ensures that the thaw command is not sent before the freeze command has finished. */
     private final CountDownLatch freezeAttempted = new CountDownLatch(1);
 
+    /** Empty if nobody asked, or if the freeze ended before that. */
+    private final CompletableFuture<byte[]> answer = new CompletableFuture<>();
+
+    private final AtomicBoolean isAnswerRead = new AtomicBoolean();
     private volatile boolean mayBeFrozen;
 
     private GuestFreezeSession(Replica replica) {
@@ -97,7 +109,7 @@ final class GuestFreezeSession implements DataChannel {
                 log.warn(
                         "{}: file systems were frozen for too long; thawing them",
                         replica.replicaId());
-                thawRequested.countDown();
+                close();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -107,6 +119,7 @@ final class GuestFreezeSession implements DataChannel {
             isWarningLogged = true;
         }
         replica.endFreeze();
+        close();
     }
 
     /**
@@ -115,7 +128,16 @@ final class GuestFreezeSession implements DataChannel {
      */
     private boolean tryThaw(boolean isWarningLogged) {
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
-            agent.thawFileSystems();
+            var problem = agent.thawFileSystems();
+
+            answer.complete(
+                    ProgressChannel.encode(
+                                    problem.map(text ->
+                                                    ProgressLine.failed(
+                                                            FieldReader.toDisplayText(
+                                                                    text, MAX_REASON_LENGTH)))
+                                            .orElseGet(() -> ProgressLine.succeeded(Map.of())))
+                            .toArray());
             return true;
         } catch (IOException e) {
             if (!isWarningLogged) {
@@ -124,29 +146,25 @@ final class GuestFreezeSession implements DataChannel {
                         replica.replicaId(),
                         e.getMessage());
             }
+            close();
             return !Await.sleepMillis(THAW_RETRY_MILLIS);
         }
     }
 
     /** Blocks until the file systems are thawed or about to be thawed. */
     @Override
-    public byte[] read() throws IOException {
-        try {
-            thawRequested.await();
-            return new byte[0];
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException(e);
-        }
+    public byte[] read() {
+        return isAnswerRead.getAndSet(true) ? new byte[0] : answer.join();
     }
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A file system freeze accepts no input.");
+        thawRequested.countDown();
     }
 
     @Override
     public void close() {
+        answer.complete(new byte[0]);
         thawRequested.countDown();
     }
 }

@@ -29,6 +29,7 @@ class BackupCatalogTest {
                                 1,
                                 Optional.empty(),
                                 Optional.empty(),
+                                Optional.empty(),
                                 Optional.empty())));
     }
 

@@ -162,6 +162,7 @@ class DamageAlertTest {
                                 1,
                                 Optional.empty(),
                                 Optional.empty(),
+                                Optional.empty(),
                                 Optional.empty()));
         assertThat(concernsAfterListing()).hasSize(1);
 

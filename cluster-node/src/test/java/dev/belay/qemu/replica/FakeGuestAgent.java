@@ -82,8 +82,9 @@ final class FakeGuestAgent implements AutoCloseable {
                 if (refusesToThaw) {
                     yield errorReply("disabled");
                 }
+                int count = isFrozen ? 1 : 0;
                 isFrozen = false;
-                yield successReply(1);
+                yield successReply(count);
             }
             case "guest-fsfreeze-status" ->
                     "{\"return\": \"%s\"}".formatted(isFrozen ? "frozen" : "thawed");

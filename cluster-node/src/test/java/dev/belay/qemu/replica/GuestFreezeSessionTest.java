@@ -1,8 +1,10 @@
 package dev.belay.qemu.replica;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.job.ProgressLine;
 import dev.belay.os.Await;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -70,6 +72,50 @@ class GuestFreezeSessionTest {
         Awaitility.await().atMost(TIMEOUT).until(() -> !replica.isFreezeInProgress());
         GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT).close();
         awaitThawed();
+    }
+
+    @Test
+    void confirmsFreezeThatHeld() throws IOException {
+        var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT);
+
+        assertThat(requestThaw(session).done()).isTrue();
+
+        assertThat(agent.isFrozen).isFalse();
+        assertThat(session.read()).isEmpty();
+    }
+
+    /** VSS ends a freeze after ten seconds, and the agent then fails the thaw. */
+    @Test
+    void reportsFreezeThatExpiredInGuest() throws IOException {
+        var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT);
+        agent.isFrozen = false;
+        agent.refusesToThaw = true;
+
+        assertThat(requestThaw(session).error()).contains("the guest agent reported: disabled");
+    }
+
+    @Test
+    void reportsGuestThatWasThawedByOthers() throws IOException {
+        var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, LONG_TIMEOUT);
+        agent.isFrozen = false;
+
+        assertThat(requestThaw(session).error())
+                .contains("the guest agent found no frozen file system");
+    }
+
+    @Test
+    void doesNotConfirmFreezeThatTimedOut() throws IOException {
+        var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, Duration.ofMillis(1));
+        awaitThawed();
+
+        session.write(new byte[1]);
+
+        assertThat(session.read()).isEmpty();
+    }
+
+    private static ProgressLine requestThaw(GuestFreezeSession session) throws IOException {
+        session.write(new byte[1]);
+        return ProgressLine.parse(new String(session.read(), UTF_8));
     }
 
     /** A caller that hangs or loses its connection never closes the session. */
