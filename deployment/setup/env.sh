@@ -13,7 +13,7 @@
 #   need_restic  (only installs a package)
 #   need_totp    (only installs a package)
 #   need_xfs     (only installs a package)
-#   need_backup  BELAY_SEAWEEDFS
+#   need_backup  BELAY_SEAWEEDFS, BELAY_REST_SERVER
 #   need_browser BELAY_AXE
 #   need_login   BELAY_SAMBA, BELAY_KEYCLOAK
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
@@ -81,7 +81,8 @@ need_backup() {
   need_restic
   need_xfs
   BELAY_SEAWEEDFS=${BELAY_SEAWEEDFS:-$("$belay_deployment/setup/seaweedfs.sh")} || exit
-  export BELAY_SEAWEEDFS
+  BELAY_REST_SERVER=${BELAY_REST_SERVER:-$("$belay_deployment/setup/rest-server.sh")} || exit
+  export BELAY_SEAWEEDFS BELAY_REST_SERVER
 }
 
 need_browser() {

@@ -27,7 +27,7 @@ public final class BackupJobHistory {
             case BackupJobs.BackupTargetSet(var at, var target) ->
                     resultsByJob.replaceAll((_, results) ->
                             results.job().target().equals(target.name())
-                                    ? results.rescheduled(results.job(), at)
+                                    ? results.rescheduled(results.job(), at).withoutDeletionChecks()
                                     : results);
             case BackupJobs.BackupTargetRemoved _,
                     BackupJobs.BackupGapsAcknowledged _,

@@ -81,6 +81,10 @@ public final class RunningTool {
         return messages.text();
     }
 
+    String messagesSoFar() {
+        return messages.text();
+    }
+
     private boolean awaitMessagePipeClosed(Duration timeout) {
         return messageReadResult
                 .completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS)

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * Runs an external program. All {@code run} methods block.
@@ -25,6 +26,7 @@ public final class Tool {
     private final ProcessBuilder builder;
     private String input = "";
     private Duration stallTimeout = STALL_TIMEOUT;
+    private Optional<Consumer<String>> messageListener = Optional.empty();
     private Optional<OutputReader> reader = Optional.empty();
 
     private Tool(List<String> command) {
@@ -113,6 +115,14 @@ public final class Tool {
         return this;
     }
 
+    /**
+     * Has {@link #run(Listener)} pass on all messages so far, before each update and at the end.
+     */
+    public Tool withMessageListener(Consumer<String> listener) {
+        messageListener = Optional.of(listener);
+        return this;
+    }
+
     public Tool withStallTimeout(Duration timeout) {
         stallTimeout = timeout;
         return this;
@@ -171,7 +181,16 @@ public final class Tool {
             return startFailure(e);
         }
         try {
-            return runningTool.awaitExitOrStall(stallTimeout, listener);
+            var result =
+                    runningTool.awaitExitOrStall(
+                            stallTimeout,
+                            progress -> {
+                                messageListener.ifPresent(
+                                        each -> each.accept(runningTool.messagesSoFar()));
+                                listener.onProgress(progress);
+                            });
+            messageListener.ifPresent(each -> each.accept(result.output()));
+            return result;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return new Result(-1, "it was canceled");

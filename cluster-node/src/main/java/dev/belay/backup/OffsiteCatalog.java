@@ -23,9 +23,11 @@ public final class OffsiteCatalog {
 
     private final List<Restic.Snapshot> copies;
     private final Map<String, String> lineageByVmId = new HashMap<>();
+    private final Map<String, Integer> countsByShortId = new HashMap<>();
 
     public OffsiteCatalog(List<Restic.Snapshot> snapshots) {
         copies = snapshots.stream().sorted(Restic.Snapshot.OLDEST_FIRST).toList();
+        copies.forEach(copy -> countsByShortId.merge(shorten(copy.id()), 1, Integer::sum));
         copies.forEach(copy ->
                 copy.lineage().ifPresent(lineage -> lineageByVmId.put(copy.vmId(), lineage)));
     }
@@ -33,6 +35,13 @@ public final class OffsiteCatalog {
     /** Returns the ID that all copies of one VM share. */
     public String vmIdOf(Restic.Snapshot copy) {
         return lineageByVmId.getOrDefault(copy.vmId(), copy.vmId());
+    }
+
+    /** Returns the copy's short ID, or the whole ID if another copy begins alike. */
+    public String displayId(Restic.Snapshot copy) {
+        return countsByShortId.getOrDefault(shorten(copy.id()), 0) > 1
+                ? copy.id()
+                : shorten(copy.id());
     }
 
     public static String shorten(String id) {
@@ -54,14 +63,18 @@ public final class OffsiteCatalog {
 
     /**
      * Returns one copy for each VM that the text can mean. A VM's name or ID stands for its newest
-     * copy.
+     * copy. A copy's ID comes first, because it is the only text that no other copy can claim.
      */
     public List<Restic.Snapshot> find(String text) {
         Predicate<String> isMeant = id -> text.length() >= SHORT_ID_LENGTH && id.startsWith(text);
+        var byId = copies.stream().filter(copy -> isMeant.test(copy.id())).toList();
+        if (!byId.isEmpty()) {
+            return byId;
+        }
         var matches = new ArrayList<Restic.Snapshot>();
         byVm().forEach((vmId, ofVm) ->
                 ofVm.reversed().stream()
-                        .filter(copy -> copy.backup().equals(text) || isMeant.test(copy.id()))
+                        .filter(copy -> copy.backup().equals(text))
                         .findFirst()
                         .or(() ->
                                 Optional.of(ofVm.getLast())

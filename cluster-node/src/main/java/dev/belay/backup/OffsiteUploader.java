@@ -74,11 +74,35 @@ final class OffsiteUploader {
         restic.run("unlock");
         var origin = backup.origin().orElseThrow();
         var earlierCopies = copiesOfVm(restic, origin);
-        send(restic, backup, copy.firstVmId(), earlierCopies, progress);
+        send(restic, backup, copy, earlierCopies, progress);
         progress.finish();
-        job.send(
-                ProgressLine.succeeded(Map.of("folder", copy.directory()))
-                        .withWarning(applyRetention(restic, copy, backup)));
+        if (copy.repository().isAppendOnly()) {
+            var problem = checkProtection(restic);
+            job.send(
+                    ProgressLine.succeeded(
+                                    Map.of(
+                                            "folder",
+                                            copy.directory(),
+                                            "protected",
+                                            problem.isEmpty()))
+                            .withWarning(problem));
+        } else {
+            job.send(
+                    ProgressLine.succeeded(Map.of("folder", copy.directory()))
+                            .withWarning(applyRetention(restic, copy, backup)));
+        }
+    }
+
+    /** A failure is only a warning, because the new copy is valid. */
+    private static Optional<String> checkProtection(Restic restic) {
+        try {
+            return DeletionCheck.isRefused(restic)
+                    ? Optional.empty()
+                    : Optional.of("the repository let the server delete a snapshot");
+        } catch (IOException e) {
+            return Optional.of(
+                    "the attempt to delete a snapshot had no clear result: " + e.getMessage());
+        }
     }
 
     /** Returns the VM's copies from all jobs, under all its names and IDs, oldest first. */
@@ -92,7 +116,7 @@ final class OffsiteUploader {
     private static void send(
             Restic restic,
             BackupDirectory backup,
-            String firstVmId,
+            OffsiteCopy copy,
             List<Restic.Snapshot> earlierCopies,
             UploadProgress progress)
             throws IOException {
@@ -110,19 +134,28 @@ final class OffsiteUploader {
                                         .orElse(""),
                         Restic.VM_TAG + backup.vmName(),
                         Restic.BACKUP_TAG + backup.name(),
-                        Restic.CLUSTER_TAG + origin.clusterId());
+                        Restic.CLUSTER_TAG + origin.clusterId(),
+                        Restic.BYTES_TAG + CopySize.expectedFor(backup));
         // Until an update is final, a later copy may come from a server that cannot number it.
-        if (!firstVmId.isEmpty()) {
-            tags += "," + Restic.LINEAGE_TAG + firstVmId + "," + Restic.SEQUENCE_TAG + sequence;
+        if (!copy.firstVmId().isEmpty()) {
+            tags +=
+                    ","
+                            + Restic.LINEAGE_TAG
+                            + copy.firstVmId()
+                            + ","
+                            + Restic.SEQUENCE_TAG
+                            + sequence;
         }
         var arguments =
                 new ArrayList<>(
                         List.of("backup", "--ignore-inode", "--host", series, "--tag", tags));
         // With a parent, restic does not read the chain's earlier backups again.
         var previous =
-                earlierCopies.reversed().stream()
-                        .filter(copy -> copy.host().equals(series))
-                        .findFirst();
+                CopySize.firstComplete(
+                        restic,
+                        earlierCopies.reversed().stream()
+                                .filter(each -> each.host().equals(series))
+                                .toList());
         requireNewFilesIntact(
                 backup, previous.map(Restic.Snapshot::chain).orElse(List.of()), progress);
         previous.ifPresent(parent -> arguments.add("--parent=" + parent.id()));
@@ -147,8 +180,12 @@ final class OffsiteUploader {
             requireComplete(backup);
         } catch (IOException e) {
             // restic saves a snapshot even if files were missing or unreadable.
-            if (!snapshotId.get().isEmpty()) {
-                restic.run("forget", snapshotId.get());
+            if (!snapshotId.get().isEmpty() && !copy.repository().isAppendOnly()) {
+                try {
+                    restic.run("forget", snapshotId.get());
+                } catch (IOException notRemoved) {
+                    e.addSuppressed(notRemoved);
+                }
             }
             throw e;
         }

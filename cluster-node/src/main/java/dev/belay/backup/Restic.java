@@ -17,7 +17,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -32,12 +35,16 @@ public final class Restic {
     static final String CLUSTER_TAG = "cluster=";
     static final String LINEAGE_TAG = "lineage=";
     static final String SEQUENCE_TAG = "sequence=";
+    static final String BYTES_TAG = "bytes=";
     private static final String UNKNOWN = "unknown";
     private static final Duration LOCK_TIMEOUT = Duration.ofHours(6);
     private static final long LOCK_RETRY_MILLIS = 10_000;
 
     /** restic itself would retry an unreachable repository for 15 minutes. */
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
+
+    private static final Pattern REFUSED_REMOVAL =
+            Pattern.compile("(?i)remove.*(forbidden|access ?denied|permission denied)");
 
     private final OffsiteRepository repository;
     private final Map<String, String> environment;
@@ -50,6 +57,7 @@ public final class Restic {
      * @param host the VM's ID at the time, a slash, and the series
      * @param lineage the VM's first ID; empty in copies from Belay 0.4.0
      * @param sequence orders the copies of a VM; 0 in copies from Belay 0.4.0
+     * @param bytes the size of the data files in a complete copy; empty in copies from Belay 0.4.0
      */
     public record Snapshot(
             String id,
@@ -61,7 +69,8 @@ public final class Restic {
             String host,
             Optional<String> cluster,
             Optional<String> lineage,
-            long sequence) {
+            long sequence,
+            Optional<Long> bytes) {
         /** Only copies without a sequence number fall back on a clock. */
         static final Comparator<Snapshot> OLDEST_FIRST =
                 Comparator.comparingLong(Snapshot::sequence).thenComparing(Snapshot::copiedAt);
@@ -91,7 +100,9 @@ public final class Restic {
                                 "RESTIC_PROGRESS_FPS",
                                 "1"));
         environment.putAll(ResticCredentials.read(Path.of(repository.credentialsFile())));
-        environment.put("RESTIC_REPOSITORY", repository.location());
+        environment.put(
+                "RESTIC_REPOSITORY",
+                ResticCredentials.withLogin(repository.location(), environment));
     }
 
     /** Checks that the repository is reachable and the password is right. */
@@ -147,10 +158,14 @@ public final class Restic {
 
     /** Lists Belay's snapshots. Those of each VM come oldest first. */
     public List<Snapshot> snapshots() throws IOException {
+        return snapshots(TAG);
+    }
+
+    List<Snapshot> snapshots(String tag) throws IOException {
         var snapshots = new ArrayList<Snapshot>();
         runJson(
                 Path.of("/"),
-                List.of("snapshots", "--no-lock", "--tag", TAG),
+                List.of("snapshots", "--no-lock", "--tag", tag),
                 json -> {
                     if (json.isObject()) {
                         snapshots.add(
@@ -170,14 +185,18 @@ public final class Restic {
                                         json.path("hostname").asText(),
                                         tag(json, CLUSTER_TAG),
                                         tag(json, LINEAGE_TAG),
-                                        tag(json, SEQUENCE_TAG)
-                                                .filter(text -> text.matches("[0-9]{1,18}"))
-                                                .map(Long::parseLong)
-                                                .orElse(0L)));
+                                        numberTag(json, SEQUENCE_TAG).orElse(0L),
+                                        numberTag(json, BYTES_TAG)));
                     }
                 });
         snapshots.sort(Snapshot.OLDEST_FIRST);
         return snapshots;
+    }
+
+    private static Optional<Long> numberTag(JsonNode snapshot, String prefix) {
+        return tag(snapshot, prefix)
+                .filter(text -> text.matches("[0-9]{1,18}"))
+                .map(Long::parseLong);
     }
 
     private static Optional<String> tag(JsonNode snapshot, String prefix) {
@@ -188,6 +207,45 @@ public final class Restic {
                 .map(tag -> tag.substring(prefix.length()))
                 .filter(BackupDirectory.FILE_NAME.asMatchPredicate())
                 .findFirst();
+    }
+
+    void saveText(String tag, String text) throws IOException {
+        run(
+                command(
+                                Path.of("/"),
+                                List.of(
+                                        "backup", "--quiet", "--stdin", "--host", tag, "--tag",
+                                        tag))
+                        .withInput(text));
+    }
+
+    /**
+     * Tries to remove a snapshot.
+     *
+     * @return whether the storage answered that this is not allowed
+     */
+    boolean isForgetRefused(String id) throws IOException {
+        var messages = new AtomicReference<>("");
+        var tool = command(Path.of("/"), List.of("forget", id)).withMessageListener(messages::set);
+        BooleanSupplier isRefused = () -> REFUSED_REMOVAL.matcher(messages.get()).find();
+        try {
+            run(
+                    tool,
+                    _ -> {
+                        onActivity.run();
+                        // restic 0.14 would repeat the request for minutes.
+                        if (isRefused.getAsBoolean()) {
+                            throw new IOException("The removal was refused");
+                        }
+                    });
+        } catch (IOException e) {
+            if (!isRefused.getAsBoolean()) {
+                throw e;
+            }
+        }
+        // A restic that was killed has left its lock.
+        run("unlock");
+        return isRefused.getAsBoolean();
     }
 
     void run(String... arguments) throws IOException {
@@ -217,7 +275,11 @@ public final class Restic {
     }
 
     private void run(Tool tool) throws IOException {
-        var result = tool.run(_ -> onActivity.run());
+        run(tool, _ -> onActivity.run());
+    }
+
+    private void run(Tool tool, Tool.Listener listener) throws IOException {
+        var result = tool.run(listener);
         var deadline = TimeMark.after(LOCK_TIMEOUT);
         // A check holds its lock throughout, and restic 0.14 cannot wait for that.
         while (!result.isSuccess()
@@ -226,7 +288,7 @@ public final class Restic {
                 && Await.sleepMillis(LOCK_RETRY_MILLIS)) {
             onActivity.run();
             var _ = runBriefly("unlock");
-            result = tool.run(_ -> onActivity.run());
+            result = tool.run(listener);
         }
         if (!result.isSuccess()) {
             throw new IOException("restic failed: " + errorOf(result));
@@ -244,7 +306,8 @@ public final class Restic {
                         line.startsWith("Fatal: ") || line.startsWith("ignoring error for "))
                 .findFirst()
                 .orElseGet(result::errorMessage)
-                .replaceFirst("^(Fatal:|ignoring error for) ", "");
+                .replaceFirst("^(Fatal:|ignoring error for) ", "")
+                .replaceAll("(://[^/:@ ]*):[^/@ ]*@", "$1:***@");
     }
 
     private Tool command(Path directory, List<String> arguments) {
@@ -252,6 +315,10 @@ public final class Restic {
                         Stream.of(
                                         BackgroundPriority.PREFIX,
                                         List.of("env", "-C", directory.toString(), "restic"),
+                                        // restic 0.14 does not read this variable itself.
+                                        Stream.ofNullable(environment.get("RESTIC_CACERT"))
+                                                .map("--cacert="::concat)
+                                                .toList(),
                                         arguments)
                                 .flatMap(List::stream)
                                 .toList())

@@ -3,6 +3,7 @@ package dev.belay.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -20,6 +21,8 @@ final class ResticCredentials {
     private static final Pattern ASSIGNMENT =
             Pattern.compile("(?:export\\s+)?([A-Za-z_]\\w*)\\s*=\\s*([\"']?)([^\\x00]*)\\2");
 
+    private static final Pattern REST_ADDRESS = Pattern.compile("(rest:https?://)(?:[^/@]*@)?(.*)");
+
     private ResticCredentials() {}
 
     static Map<String, String> read(Path file) throws IOException {
@@ -36,6 +39,24 @@ final class ResticCredentials {
                     "Other users can access the credentials file. Run: chmod 600 " + file);
         }
         return parse(new String(Files.readAllBytes(file), UTF_8), file.toString());
+    }
+
+    /** Adds the login of a REST server to its address, because restic 0.14 reads it only there. */
+    static String withLogin(String location, Map<String, String> variables) {
+        var user = variables.get("RESTIC_REST_USERNAME");
+        var address = REST_ADDRESS.matcher(location);
+        return user == null || !address.matches()
+                ? location
+                : "%s%s:%s@%s"
+                        .formatted(
+                                address.group(1),
+                                encode(user),
+                                encode(variables.getOrDefault("RESTIC_REST_PASSWORD", "")),
+                                address.group(2));
+    }
+
+    private static String encode(String text) {
+        return URLEncoder.encode(text, UTF_8).replace("+", "%20");
     }
 
     static Map<String, String> parse(String text, String fileName) throws IOException {

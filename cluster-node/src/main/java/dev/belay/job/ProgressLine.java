@@ -66,6 +66,17 @@ public record ProgressLine(
         return new ProgressLine(done, percent, bytes, waitingFor, error, text, result);
     }
 
+    public ProgressLine withResult(String field, String value) {
+        return new ProgressLine(
+                done,
+                percent,
+                bytes,
+                waitingFor,
+                error,
+                warning,
+                result.deepCopy().put(field, value));
+    }
+
     public String server() {
         return result.path("server").asText();
     }

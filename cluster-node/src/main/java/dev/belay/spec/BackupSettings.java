@@ -32,6 +32,7 @@ public final class BackupSettings {
                 .put("repository", target.offsite().map(OffsiteRepository::location).orElse(null))
                 .put(
                         "credentials",
-                        target.offsite().map(OffsiteRepository::credentialsFile).orElse(null));
+                        target.offsite().map(OffsiteRepository::credentialsFile).orElse(null))
+                .put("appendOnly", target.isAppendOnly());
     }
 }

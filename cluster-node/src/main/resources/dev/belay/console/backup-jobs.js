@@ -9,7 +9,7 @@ import { plural, time } from './words.js';
 /** @import { Session } from './types.js' */
 
 /**
- * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null, warnings?: string[]}} Target
+ * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null, protection?: string, warnings?: string[]}} Target
  * @typedef {{began: string, ended: string, remark: string, pruningFailed?: boolean} | null} Attempt
  * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean}} VmResult
  * @typedef {{name: string, target: string, tag: string | null, everyHours: number, at: string, zone: string,
@@ -35,10 +35,18 @@ export const jobSections = (jobs, targets, missing, me) => html`
 const missingItem = (/** @type {MissingVm} */ { vm, hasBackup, reason }) =>
   item(html`<a href="#/vm/${vm}/backups">${vm}</a>`, `${hasBackup ? 'It has a backup.' : 'It has no backup.'} ${reason}`);
 
+/** @type {Record<string, unknown>} */
+const PROTECTION = {
+  NONE: 'The servers can delete those copies.',
+  UNCHECKED: 'Its protection is checked with the next copy.',
+  PROTECTED: 'Protected: it refuses deletions.',
+  UNPROTECTED: html`<span class="refusal">✕ Not protected: it did not refuse a deletion.</span>`,
+};
+
 /** @type {(target: Target, me: Session) => unknown} */
 const targetItem = (target, me) => item(
   target.name,
-  `${target.directory}, ${target.repository ? `copied to ${target.repository}` : 'without an off-site copy'}`,
+  html`${target.directory}, ${target.repository ? html`copied to ${target.repository}. ${PROTECTION[target.protection ?? 'NONE']}` : 'without an off-site copy'}`,
   me.role === 'ADMIN' ? html`${editTarget([], target)}
     ${button('Remove target', { title: `Remove ${target.name}?`, text: 'Its backups are kept.', method: 'DELETE', path: `backup-targets/${target.name}` })}` : nothing,
 );
@@ -105,6 +113,7 @@ const editTarget = (taken, target) => settingsButton('target', 'Use storage that
   { label: 'Directory on the servers', name: 'directory', placeholder: 'such as /backup', isRequired: true },
   { label: 'restic repository for an off-site copy', name: 'repository', placeholder: 'none' },
   { label: 'File on the servers with its credentials', name: 'credentials', placeholder: 'such as /etc/belay/offsite.env' },
+  { label: 'Old off-site copies', name: 'appendOnly', choices: () => [['false', 'Removed by the jobs'], ['true', 'Kept: the repository is append-only']] },
 ], taken, target);
 
 /** @type {(targets: Target[], taken: Job[], job?: Job) => unknown} */

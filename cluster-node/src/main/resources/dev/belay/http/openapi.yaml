@@ -2747,15 +2747,18 @@ components:
         directory: {type: string, maxLength: 200, description: An absolute path on the servers}
         repository: {type: string, maxLength: 200, description: A restic repository for off-site copies}
         credentials: {type: string, maxLength: 200, description: The absolute path of a file on the servers with restic's environment. Required with a repository}
+        appendOnly: {type: boolean, default: false, description: "The repository refuses deletions. Belay then removes no off-site copies, and checks daily that it cannot"}
     BackupTarget:
       type: object
-      required: [name, directory, repository, credentials, warnings]
+      required: [name, directory, repository, credentials, warnings, appendOnly, protection]
       properties:
         name: {type: string}
         directory: {type: string}
         repository: {type: string, nullable: true}
         credentials: {type: string, nullable: true}
         warnings: {type: array, items: {type: string}, description: 'The servers that cannot write there, in the response to the request that saves the target'}
+        appendOnly: {type: boolean}
+        protection: {type: string, enum: [NONE, UNCHECKED, PROTECTED, UNPROTECTED], description: 'Whether the repository refused the latest attempt to delete. NONE without appendOnly, and UNCHECKED until the first copy'}
     BackupJobSettings:
       type: object
       required: [target]
@@ -2819,13 +2822,14 @@ components:
     BackupTry:
       type: object
       nullable: true
-      required: [began, ended, folder, remark, pruningFailed]
+      required: [began, ended, folder, remark, pruningFailed, deletionRefused]
       properties:
         began: {type: string, format: date-time}
         ended: {type: string, format: date-time}
         folder: {type: string, nullable: true, description: 'The backup directory, or null if the backup failed'}
         remark: {type: string, description: 'Human-readable details: the error, or the server that made the backup and any warnings'}
         pruningFailed: {type: boolean, description: 'Whether older off-site copies could not be removed after a successful copy'}
+        deletionRefused: {type: boolean, nullable: true, description: 'After a copy to an append-only repository, whether that was seen to refuse a deletion'}
     Backup:
       type: object
       required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches, sourceDoubt, freezeHeld]

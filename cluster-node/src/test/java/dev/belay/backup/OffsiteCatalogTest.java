@@ -22,7 +22,8 @@ class OffsiteCatalogTest {
                 vmId + "/job:all",
                 Optional.empty(),
                 Optional.of(lineage).filter(id -> !id.isEmpty()),
-                sequence);
+                sequence,
+                Optional.empty());
     }
 
     @Test
@@ -53,6 +54,17 @@ class OffsiteCatalogTest {
                 .map(Restic.Snapshot::backup)
                 .containsExactly("db-1");
         assertThat(catalog.find("deleted")).isEmpty();
+    }
+
+    @Test
+    void forgedCopyCannotClaimTheIdOfAnother() {
+        var real = copy("db-1", "id", "id", 1, 1);
+        var namedLikeId = copy(real.id(), "id", "id", 2, 1);
+        var catalog = new OffsiteCatalog(List.of(real, namedLikeId));
+
+        assertThat(catalog.find(real.id())).containsExactly(real);
+        assertThat(catalog.find("snapshot")).as("a prefix of both").hasSize(2);
+        assertThat(catalog.displayId(real)).isEqualTo(real.id());
     }
 
     @Test

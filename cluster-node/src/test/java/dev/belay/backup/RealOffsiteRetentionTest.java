@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
@@ -78,6 +79,32 @@ class RealOffsiteRetentionTest {
                 .map(Restic.Snapshot::chain)
                 .containsExactly(List.of("web-1"), List.of("web-3"));
         assertThat(snapshots).map(Restic.Snapshot::isDoubtful).containsExactly(false, true);
+    }
+
+    /** An append-only repository keeps what restic saved of an upload that failed. */
+    @Test
+    void vaultKeepsCompleteCopyInsteadOfIncompleteOne() throws IOException {
+        var restic = new Restic(repository, () -> {});
+        restic.create();
+        upload(save("web-1", Optional.empty()));
+        var complete = restic.snapshots().getFirst();
+        restic.run(
+                "backup",
+                "--host=" + complete.host(),
+                "--tag=belay,lineage=1,sequence=2,bytes=" + complete.bytes().orElseThrow(),
+                target.resolve("web-1/vm.json").toString());
+        var incomplete = restic.snapshots().getLast();
+
+        var expired =
+                new Vault(restic, Path.of(repository.location()))
+                        .findExpired(
+                                new VaultRetention(
+                                        Duration.ofDays(1), new CalendarRetention(0, 0, 0, "UTC")),
+                                Instant.now().plus(Duration.ofDays(2)));
+
+        assertThat(expired).map(VaultRetention.Copy::snapshot).containsExactly(incomplete);
+        assertThat(CopySize.firstComplete(restic, List.of(incomplete, complete)))
+                .contains(complete);
     }
 
     @Test

@@ -45,6 +45,11 @@ public record Attempts(
                 : new Attempts(since, lastSuccess, Optional.of(attempt), failures + 1);
     }
 
+    Attempts withoutDeletionCheck() {
+        return new Attempts(
+                since, lastSuccess.map(BackupAttempt::withoutDeletionCheck), lastFailure, failures);
+    }
+
     boolean isLatest(BackupAttempt attempt) {
         return lastFailure.or(() -> lastSuccess).filter(attempt::equals).isPresent();
     }

@@ -69,16 +69,24 @@ public record BackupPlan(
      * @param detail after a failure, the reason; after a success, the server's name and any
      *     limitations of the backup
      * @param pruningFailed whether older off-site copies remained after a successful copy
+     * @param deletionRefused after a copy to an append-only repository, whether that was seen to
+     *     refuse a deletion
      */
     public record BackupAttempt(
             @WireName("began") Instant startedAt,
             @WireName("ended") Instant endedAt,
             @WireName("folder") Optional<String> directory,
             @WireName("remark") String detail,
-            @Since(5) boolean pruningFailed) {
+            @Since(5) boolean pruningFailed,
+            @Since(5) Optional<Boolean> deletionRefused) {
         public BackupAttempt(
                 Instant startedAt, Instant endedAt, Optional<String> directory, String detail) {
-            this(startedAt, endedAt, directory, detail, false);
+            this(startedAt, endedAt, directory, detail, false, Optional.empty());
+        }
+
+        BackupAttempt withoutDeletionCheck() {
+            return new BackupAttempt(
+                    startedAt, endedAt, directory, detail, pruningFailed, Optional.empty());
         }
     }
 

@@ -5,7 +5,9 @@ import dev.belay.model.VmName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -21,6 +23,9 @@ public record JobResults(
         ScheduledJob job, int round, Instant scheduledAt, Map<Step, Outcome> steps) {
     /** How often a job looks for backups whose verification is due. */
     private static final Duration VERIFICATION_CHECK_INTERVAL = Duration.ofDays(1);
+
+    /** Longer than any job's interval. */
+    public static final Duration DELETION_CHECK_LIFETIME = Duration.ofDays(2);
 
     public enum Kind {
         BACKUP,
@@ -68,6 +73,39 @@ public record JobResults(
             }
         }
         return results;
+    }
+
+    /** For a target that was changed, and may now be another repository. */
+    public JobResults withoutDeletionChecks() {
+        var changed = new HashMap<>(steps);
+        changed.replaceAll((_, outcome) ->
+                new Outcome(outcome.round(), outcome.attempts().withoutDeletionCheck()));
+        return new JobResults(job, round, scheduledAt, Collections.unmodifiableMap(changed));
+    }
+
+    /**
+     * Returns the off-site copy whose attempt to delete decides the target's protection. Servers
+     * may have different credentials, so one that was not refused counts until its VM is copied
+     * again.
+     */
+    public static Optional<BackupPlan.BackupAttempt> latestDeletionCheck(
+            List<JobResults> allResults, NamedTarget target) {
+        var checks =
+                allResults.stream()
+                        .filter(results -> results.job().target().equals(target.name()))
+                        .flatMap(results -> results.steps().values().stream())
+                        .flatMap(outcome -> outcome.attempts().lastSuccess().stream())
+                        .filter(attempt -> attempt.deletionRefused().isPresent())
+                        .sorted(Comparator.comparing(BackupPlan.BackupAttempt::endedAt).reversed())
+                        .toList();
+        return checks.stream()
+                .filter(check ->
+                        !check.deletionRefused().orElseThrow()
+                                && check.endedAt()
+                                        .plus(DELETION_CHECK_LIFETIME)
+                                        .isAfter(checks.getFirst().endedAt()))
+                .findFirst()
+                .or(() -> checks.stream().findFirst());
     }
 
     public JobResults without(VmName vm) {

@@ -37,7 +37,22 @@ public final class BackupJobConcerns {
                 failedPruning(results, vms).ifPresent(concerns::add);
             }
         }
+        jobs.targets().forEach(target -> unprotected(target, allResults).ifPresent(concerns::add));
         return concerns;
+    }
+
+    private static Optional<Concern> unprotected(NamedTarget target, List<JobResults> allResults) {
+        return JobResults.latestDeletionCheck(allResults, target)
+                .filter(attempt -> attempt.deletionRefused().equals(Optional.of(false)))
+                .map(attempt ->
+                        Concern.notice(
+                                "backup-target/" + target.name() + "/protection",
+                                Concern.Kind.BACKUP,
+                                "The off-site copies of the target %s are not protected from deletion"
+                                        .formatted(target.name()),
+                                attempt.detail().replaceFirst("\\.?$", ".")
+                                        + " Whoever takes over a server may be able to delete them all.",
+                                "Make the repository append-only. Belay checks again with the next copy."));
     }
 
     private static Optional<Concern> failedPruning(

@@ -38,8 +38,7 @@ public final class BackupCommand extends ApiCommand {
                                     "There are no targets. To add one: belay backup target set <name> <directory>",
                                     "name",
                                     "directory",
-                                    "repository",
-                                    "credentials"));
+                                    "repository", "credentials", "protection"));
         });
     }
 

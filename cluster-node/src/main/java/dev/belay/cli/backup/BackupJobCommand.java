@@ -133,7 +133,7 @@ final class BackupJobCommand {
                                     remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
                                     remark(vm, "copied", "Off-site copy: ")
                                             .filter(_ ->
-                                                    vm.at("/copied/pruningFailed").asBoolean()))
+                                                    vm.at("/copied/pruningFailed").asBoolean() || !vm.at("/copied/deletionRefused").asBoolean(true)))
                             .flatMap(Optional::stream)
                             .reduce((first, second) -> first + "; " + second)
                             .or(() -> remark(vm, "saved", "OK. "));

@@ -34,10 +34,18 @@ final class BackupTargetCommand {
                             paramLabel = "<file>",
                             description =
                                     "File on every server with RESTIC_PASSWORD=... and the storage's keys")
-                    Optional<String> credentials) {
+                    Optional<String> credentials,
+            @Option(
+                            names = "--append-only",
+                            description =
+                                    "The repository refuses deletions. Belay removes no off-site copies, and checks after each upload that it cannot")
+                    boolean isAppendOnly) {
         var body = ApiClient.MAPPER.createObjectNode().put("directory", directory);
         repository.ifPresent(location -> body.put("repository", location));
         credentials.ifPresent(file -> body.put("credentials", file));
+        if (isAppendOnly) {
+            body.put("appendOnly", true);
+        }
         return parent.connection.run(session -> {
             var response = session.client().send("PUT", path(name), ApiClient.Content.json(body));
             session.printSummary(

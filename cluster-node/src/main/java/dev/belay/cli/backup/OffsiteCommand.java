@@ -1,10 +1,15 @@
 package dev.belay.cli.backup;
 
+import dev.belay.backup.CopySize;
+import dev.belay.backup.DeletionCheck;
 import dev.belay.backup.OffsiteCatalog;
 import dev.belay.backup.OffsiteDownload;
 import dev.belay.backup.Restic;
+import dev.belay.backup.Vault;
+import dev.belay.backup.VaultRetention;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Session;
 import dev.belay.model.OffsiteRepository;
 import dev.belay.os.TimeMark;
@@ -13,7 +18,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -25,7 +32,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
         name = "offsite",
         description =
-                "Create an off-site repository, or list and fetch its copies. Needs restic, but no cluster.")
+                "Create, check or prune an off-site repository, or list and fetch its copies. Needs restic, but no cluster.")
 @SuppressWarnings("NullAway.Init") // picocli sets the parent.
 final class OffsiteCommand {
     private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(10);
@@ -41,7 +48,8 @@ final class OffsiteCommand {
                 names = "--repository",
                 required = true,
                 paramLabel = "<location>",
-                description = "The restic repository, such as s3:https://s3.example.com/bucket")
+                description =
+                        "The restic repository, such as s3:https://s3.example.com/bucket, or its directory on the machine that stores it")
         private String location = "";
 
         @Option(
@@ -50,6 +58,38 @@ final class OffsiteCommand {
                 paramLabel = "<file>",
                 description = "File with RESTIC_PASSWORD=... and the storage's keys")
         private String credentials = "";
+
+        Vault vault(Restic restic, String purpose) {
+            if (location.contains(":")) {
+                throw new CliException(
+                        purpose + " needs the times at which the copies arrived.",
+                        "Run it on the machine that stores the repository, with its directory as --repository.");
+            }
+            return new Vault(restic, Path.of(location));
+        }
+    }
+
+    static final class ArrivalOption {
+        @Option(
+                names = "--before",
+                paramLabel = "<time>",
+                converter = Durations.PastTimeConverter.class,
+                description =
+                        "Only copies that arrived before this date or time, such as 2027-01-04 or 2027-01-04T18:00. Run it on the machine that stores the repository")
+        private Optional<Instant> before = Optional.empty();
+
+        /** Only the arrival time cannot be forged. */
+        OffsiteCatalog catalog(RepositoryOptions options, Restic restic) throws IOException {
+
+            restic.connect();
+            return new OffsiteCatalog(
+                    before.isEmpty()
+                            ? restic.snapshots()
+                            : options.vault(restic, "--before").copies().stream()
+                                    .filter(copy -> copy.arrivedAt().isBefore(before.get()))
+                                    .map(VaultRetention.Copy::snapshot)
+                                    .toList());
+        }
     }
 
     private interface Action {
@@ -71,13 +111,12 @@ final class OffsiteCommand {
     @Command(
             aliases = "ls",
             description = "List the backups in a repository, VM by VM and oldest first.")
-    int list(@Mixin RepositoryOptions options) {
+    int list(@Mixin RepositoryOptions options, @Mixin ArrivalOption arrival) {
         return run(
                 options,
                 (session, restic) -> {
-                    restic.connect();
                     var rows = ApiClient.MAPPER.createArrayNode();
-                    var catalog = new OffsiteCatalog(restic.snapshots());
+                    var catalog = arrival.catalog(options, restic);
                     catalog.copies()
                             .forEach(snapshot ->
                                     rows.addObject()
@@ -93,7 +132,7 @@ final class OffsiteCommand {
                                                     snapshot.cluster()
                                                             .map(OffsiteCatalog::shorten)
                                                             .orElse(null))
-                                            .put("id", OffsiteCatalog.shorten(snapshot.id()))
+                                            .put("id", catalog.displayId(snapshot))
                                             .put(
                                                     "copied",
                                                     snapshot.copiedAt()
@@ -133,7 +172,8 @@ final class OffsiteCommand {
                             description =
                                     "Existing directory that a server can read. In a job's target, retention may remove the backup again")
                     Path target,
-            @Mixin RepositoryOptions options) {
+            @Mixin RepositoryOptions options,
+            @Mixin ArrivalOption arrival) {
         return run(
                 options,
                 (session, restic) -> {
@@ -142,8 +182,19 @@ final class OffsiteCommand {
                                 target + " is not a writable directory.",
                                 "Create it, or use sudo.");
                     }
-                    restic.connect();
-                    var snapshot = requireSingleMatch(new OffsiteCatalog(restic.snapshots()), name);
+                    var catalog = arrival.catalog(options, restic);
+                    if (arrival.before.isPresent() && catalog.find(name).isEmpty()) {
+                        throw new CliException(
+                                "No copy of '%s' arrived before that time.".formatted(name),
+                                "To see the later ones, list them without --before.");
+                    }
+                    var snapshot =
+                            skipIncomplete(
+                                    session,
+                                    restic,
+                                    catalog,
+                                    requireSingleMatch(catalog, name),
+                                    name);
                     activity = "downloading " + snapshot.backup();
                     session.report(startedAt.elapsed(), activity);
                     var backup =
@@ -163,6 +214,91 @@ final class OffsiteCommand {
                 });
     }
 
+    @Command(
+            description =
+                    "Check that the repository refuses deletions, by trying one on a snapshot without data. Exits with status 1 if it does not.")
+    int check(@Mixin RepositoryOptions options) {
+        return run(
+                options,
+                (session, restic) -> {
+                    restic.connect();
+                    activity = "trying to delete a snapshot";
+                    boolean isProtected = DeletionCheck.isRefused(restic);
+                    if (session.isJsonOutput()) {
+                        session.println(
+                                ApiClient.MAPPER
+                                        .createObjectNode()
+                                        .put("protected", isProtected)
+                                        .toString());
+                        session.out().flush();
+                    } else if (isProtected) {
+                        session.println(
+                                "Protected: the repository refused a deletion with these credentials.");
+                    }
+                    if (!isProtected) {
+                        throw new CliException(
+                                "Not protected: these credentials can delete the copies.",
+                                "Use an append-only repository. See docs/vault.md");
+                    }
+                });
+    }
+
+    @Command(
+            description = {
+                "Remove old copies from an append-only repository, after reading all its data.",
+                "Run it on the machine that stores the repository, while the repository's server is stopped."
+            })
+    int prune(@Mixin RepositoryOptions options, @Mixin PruneOptions pruning) {
+        return run(
+                options,
+                (session, restic) -> {
+                    var vault = options.vault(restic, "Pruning");
+                    var retention = pruning.retention();
+                    restic.connect();
+                    pruning.print(
+                            session,
+                            pruning.isDryRun()
+                                    ? vault.findExpired(retention, Instant.now())
+                                    : vault.prune(
+                                            retention,
+                                            pruning.clearsLocks(),
+                                            step -> {
+                                                activity = step;
+                                                session.report(startedAt.elapsed(), step);
+                                            }));
+                });
+    }
+
+    /** An append-only repository also keeps the uploads that failed. */
+    private static Restic.Snapshot skipIncomplete(
+            Session session,
+            Restic restic,
+            OffsiteCatalog catalog,
+            Restic.Snapshot match,
+            String name)
+            throws IOException {
+        var candidates =
+                catalog.copies().reversed().stream()
+                        .dropWhile(copy -> !copy.equals(match))
+                        .filter(copy -> catalog.vmIdOf(copy).equals(catalog.vmIdOf(match)))
+                        .filter(copy -> copy.equals(match) || !match.id().startsWith(name))
+                        .filter(copy -> copy.backup().equals(name) || !match.backup().equals(name))
+                        .toList();
+        var complete =
+                CopySize.firstComplete(restic, candidates)
+                        .orElseThrow(() ->
+                                new CliException(
+                                        "The upload of %s was incomplete."
+                                                .formatted(match.backup()),
+                                        "Fetch an earlier one: belay backup offsite list"));
+        if (!complete.backup().equals(match.backup())) {
+            session.report(
+                    "WARNING: The upload of %s was incomplete, so this is an earlier backup."
+                            .formatted(match.backup()));
+        }
+        return complete;
+    }
+
     static Restic.Snapshot requireSingleMatch(OffsiteCatalog catalog, String name) {
         var matches = catalog.find(name);
         if (matches.isEmpty()) {
@@ -172,13 +308,13 @@ final class OffsiteCommand {
         }
         if (matches.size() > 1) {
             throw new CliException(
-                    "'%s' matches %d different VMs. Nothing was fetched."
+                    "'%s' matches %d different VMs or copies. Nothing was fetched."
                             .formatted(name, matches.size()),
                     matches.stream()
                             .map(copy ->
                                     "%s for %s (VM %s, cluster %s)"
                                             .formatted(
-                                                    OffsiteCatalog.shorten(copy.id()),
+                                                    catalog.displayId(copy),
                                                     copy.backup(),
                                                     OffsiteCatalog.shorten(catalog.vmIdOf(copy)),
                                                     copy.cluster()

@@ -170,7 +170,7 @@ public final class BackupFeature {
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),
-                new BackupTargetResource(api),
+                new BackupTargetResource(api, history.jobs()),
                 new BackupJobResource(api, history, catalog),
                 new BackupInventoryResource(api, catalog, history.owners()),
                 new BackupPinResource(new BackupPins(api)),

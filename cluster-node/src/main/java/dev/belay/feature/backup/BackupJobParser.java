@@ -54,6 +54,10 @@ final class BackupJobParser {
         if (repository.isEmpty() && fields.text("credentials", MAX_PATH_LENGTH).isPresent()) {
             fields.addError("credentials", "needs a repository");
         }
+        boolean isAppendOnly = fields.flag("appendOnly", false);
+        if (isAppendOnly && repository.filter(text -> !text.startsWith("/")).isEmpty()) {
+            fields.addError("appendOnly", "needs a repository on another machine, like rest:https://vault.example.com:8000/belay/");
+        }
         return new NamedTarget(
                 name,
                 directory,
@@ -63,7 +67,7 @@ final class BackupJobParser {
                                 requiredPath(
                                         fields,
                                         "credentials",
-                                        "the absolute path of a file on the servers, like /etc/belay/offsite.env"))));
+                                        "the absolute path of a file on the servers, like /etc/belay/offsite.env"), isAppendOnly)));
     }
 
     private static String requiredPath(FieldReader fields, String field, String expected) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.entity.Reply;
 import dev.belay.job.ProgressLine;
@@ -129,24 +130,26 @@ final class BackupMonitor {
             lastProgressAt = clock.instant();
         }
         var details = notes.isEmpty() ? "" : ": " + String.join("; ", notes);
+        var deletionRefused =
+                Optional.ofNullable(line.result().get("protected")).map(JsonNode::asBoolean);
+        // Any other off-site copy warns only if it cannot remove older copies.
+        boolean pruningFailed =
+                isOffsiteCopy && line.warning().isPresent() && deletionRefused.isEmpty();
         return line.done()
-                // An off-site copy warns only if it cannot remove older copies.
-                ? result(
-                        Optional.of(line.backupDirectory()),
-                        "On " + line.server() + details,
-                        isOffsiteCopy && line.warning().isPresent())
+                ? Optional.of(
+                        new BackupAttempt(
+                                startedAt,
+                                clock.instant(),
+                                Optional.of(line.backupDirectory()),
+                                shorten("On " + line.server() + details),
+                                pruningFailed,
+                                deletionRefused))
                 : Optional.empty();
     }
 
     private Optional<BackupAttempt> failure(String reason) {
-        return result(Optional.empty(), reason, false);
-    }
-
-    private Optional<BackupAttempt> result(
-            Optional<String> directory, String message, boolean pruningFailed) {
         return Optional.of(
-                new BackupAttempt(
-                        startedAt, clock.instant(), directory, shorten(message), pruningFailed));
+                new BackupAttempt(startedAt, clock.instant(), Optional.empty(), shorten(reason)));
     }
 
     private static String shorten(String message) {

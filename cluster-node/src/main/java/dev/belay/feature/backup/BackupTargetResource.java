@@ -1,9 +1,11 @@
 package dev.belay.feature.backup;
 
 import dev.belay.admin.ServerQueries;
+import dev.belay.cluster.BackupJobHistory;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.backup.BackupJobs;
+import dev.belay.decision.backup.JobResults;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.http.ApiContext;
 import dev.belay.http.EntityTag;
@@ -17,6 +19,7 @@ import dev.belay.model.OffsiteRepository;
 import dev.belay.model.ServerName;
 import dev.belay.server.ServerQueryHandler;
 import dev.belay.spec.BackupSettings;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -25,13 +28,24 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Serves {@code /backup-targets}. */
-public record BackupTargetResource(ApiContext api) implements Resource {
+public record BackupTargetResource(ApiContext api, BackupJobHistory history) implements Resource {
+    /** Whether the cluster can delete the off-site copies. */
+    public enum Protection {
+        /** The target has no repository, or one from which Belay removes old copies. */
+        NONE,
+        UNCHECKED,
+        PROTECTED,
+        UNPROTECTED
+    }
+
     public record TargetView(
             String name,
             String directory,
             Optional<String> repository,
             Optional<String> credentials,
-            List<String> warnings) {}
+            List<String> warnings,
+            boolean appendOnly,
+            Protection protection) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -124,7 +138,24 @@ public record BackupTargetResource(ApiContext api) implements Resource {
                         warnings));
     }
 
-    private static List<TargetView> targetViews(
+    private Protection protectionOf(NamedTarget target) {
+        return target.isAppendOnly()
+                ? JobResults.latestDeletionCheck(history.all(), target)
+                        .flatMap(check ->
+                                check.deletionRefused()
+                                        .filter(isRefused ->
+                                                !isRefused
+                                                        || check.endedAt()
+                                                                .plus(
+                                                                        JobResults
+                                                                                .DELETION_CHECK_LIFETIME)
+                                                                .isAfter(Instant.now())))
+                        .map(isRefused -> isRefused ? Protection.PROTECTED : Protection.UNPROTECTED)
+                        .orElse(Protection.UNCHECKED)
+                : Protection.NONE;
+    }
+
+    private List<TargetView> targetViews(
             BackupJobs state, Function<NamedTarget, List<String>> warnings) {
         return state.targets().stream()
                 .map(target ->
@@ -133,7 +164,9 @@ public record BackupTargetResource(ApiContext api) implements Resource {
                                 target.directory(),
                                 target.offsite().map(OffsiteRepository::location),
                                 target.offsite().map(OffsiteRepository::credentialsFile),
-                                warnings.apply(target)))
+                                warnings.apply(target),
+                                target.isAppendOnly(),
+                                protectionOf(target)))
                 .toList();
     }
 }

@@ -28,7 +28,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -320,9 +319,7 @@ final class JobRunner {
 
     private static ProgressLine withServer(ProgressLine line, ServerName server) {
         if (line.done()) {
-            return ProgressLine.succeeded(
-                            Map.of("server", server.value(), "folder", line.backupDirectory()))
-                    .withWarning(line.warning());
+            return line.withResult("server", server.value());
         }
         return line.error()
                 .map(error -> ProgressLine.failed("On %s: %s".formatted(server, error)))

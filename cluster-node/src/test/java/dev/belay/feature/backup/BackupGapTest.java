@@ -69,7 +69,8 @@ class BackupGapTest {
                         Instant.now(),
                         Optional.of("/b/" + vm + "-1"),
                         "On alpha",
-                        pruningFailed);
+                        pruningFailed,
+                        Optional.empty());
         cluster.request(
                         Singletons.BACKUP_JOBS,
                         new BackupJobs.JobAttempt(
