@@ -8,6 +8,8 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
 . "$here/../setup/lib.sh"
+# shellcheck source-path=SCRIPTDIR source=initramfs.sh
+. "$here/initramfs.sh"
 
 modules="virtio_pci virtio_net virtio_blk virtio_console pvpanic-pci button evdev"
 
@@ -23,29 +25,10 @@ unpack() {
   debian_unpack "$kernel" "$kernel_release" "$(kernel_package | cut -d ' ' -f 1)"
 }
 
-# linux-image-cloud-amd64 only depends on the package of the moment.
-kernel_package() { debian_resolve "$kernel_release" linux-image-cloud-amd64 | grep '^linux-image-[0-9]'; }
-
 # lz4 is left out, because only the build uses it.
 resolve() {
   debian_resolve "$debian_release" busybox-static e2fsprogs
   kernel_package
-}
-
-# Lists a module after its dependencies, which even a security update can change. Skips built-in modules.
-add_module() { # <directory> <module>
-  local file dependency dependencies copy=$1/$2.ko
-  [ ! -e "$copy" ] || return 0
-  file=$(find "$belay_staging/kernel" -name "$2.ko*" -print -quit)
-  case $file in
-    '') return ;;
-    *.xz) xz -dc "$file" >"$copy" ;;
-    *.zst) zstd -qdc "$file" >"$copy" ;;
-    *) cp "$file" "$copy" ;;
-  esac
-  dependencies=$(LC_ALL=C sed -zn 's/^depends=//p' "$copy" | tr ',\0' '  ')
-  for dependency in $dependencies; do add_module "$1" "$dependency"; done
-  echo "$2" >>"$1/order"
 }
 
 add_modules() { # <root of the initramfs>
@@ -55,18 +38,6 @@ add_modules() { # <root of the initramfs>
   for module in $modules; do add_module "$1/modules" "$module"; done
   mkdir "$1/modules/vlan" # not loaded at boot, because only one test needs it
   add_module "$1/modules/vlan" 8021q
-}
-
-add_busybox() { # <root of the initramfs>
-  local applet busybox=$belay_staging/tools/usr/bin/busybox
-  cp "$busybox" "$1/bin/"
-  "$busybox" --list | grep -vx busybox | while read -r applet; do ln -s busybox "$1/bin/$applet"; done
-}
-
-# A program of the guest's packages, with their libraries: this machine may have others.
-tool() { # <words for their loader>
-  local tools=$belay_staging/tools/usr
-  "$tools/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2" --inhibit-cache --library-path "$tools/lib/x86_64-linux-gnu" "$@"
 }
 
 # What is packed in a kernel, an ELF file. Where it is says the kernel's header (its boot protocol, 2.08): the number of
@@ -79,17 +50,6 @@ unpacked() { # <vmlinuz>
   head -c $((place + length - 4)) "$1" | tail -c +$((place + 1)) | tool "$belay_staging/tools/usr/bin/lz4" -dc
 }
 
-# mke2fs with the libraries that it names, libc among them.
-add_mke2fs() { # <root of the initramfs>
-  local tools=$belay_staging/tools library libraries=usr/lib/x86_64-linux-gnu
-  mkdir -p "$1/lib64" "$1/$libraries"
-  ln -s "$libraries" "$1/lib"
-  cp "$tools/usr/sbin/mke2fs" "$1/sbin/"
-  cp "$tools/$libraries/ld-linux-x86-64.so.2" "$1/lib64/"
-  tool --list "$tools/usr/sbin/mke2fs" |
-    awk '$3 ~ /^\// {print $3}' | while read -r library; do cp -L "$library" "$1/$libraries/"; done
-}
-
 assemble() {
   local root=$belay_staging/root
   mkdir -p "$root"/{bin,sbin,dev,proc,sys,tmp,data}
@@ -98,14 +58,11 @@ assemble() {
   gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -s -o "$root/bin/memload" "$here/memload.c"
   install -m 755 "$here/init" "$root/init"
   add_modules "$root"
-  add_mke2fs "$root"
+  add_programs "$root" usr/sbin/mke2fs
   mkdir "$belay_staging/guest"
   unpacked "$belay_staging"/kernel/boot/vmlinuz-* >"$belay_staging/guest/vmlinux"
   cp "$belay_staging"/kernel/boot/vmlinuz-* "$belay_staging/guest/vmlinuz"
-  # The same bytes from the same parts: names in order, no times, no owners.
-  find "$root" -exec touch -h -d @0 {} +
-  (cd "$root" && find . -print0 | LC_ALL=C sort -z | cpio -0 -o -H newc -R 0:0 --reproducible --quiet) \
-    >"$belay_staging/guest/initrd"
+  pack "$root" >"$belay_staging/guest/initrd"
 }
 
 fetch() {
@@ -117,4 +74,4 @@ fetch() {
   make_current "$belay_staging/guest" guest
 }
 
-cached "guest-$(cat "$here/build.sh" "$here/init" "$here"/*.c | sha256sum | cut -c 1-12)" "the test guest" "$@"
+cached "guest-$(cat "$here"/{build.sh,initramfs.sh,init,guestd.c,memload.c} | sha256sum | cut -c 1-12)" "the test guest" "$@"

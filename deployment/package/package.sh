@@ -109,11 +109,13 @@ add_wg() {
 }
 
 copy_parts() {
-  local qemu leash guest
+  local qemu leash guest rescue
   qemu=$("$root/deployment/setup/qemu.sh" --private)
   leash=$("$root/deployment/leash/build.sh")
   guest=$("$root/deployment/guest/build.sh")
-  mkdir -p "$home/guest" "$home/tools"
+  rescue=$("$root/deployment/guest/rescue.sh")
+  mkdir -p "$home"/{guest,rescue,tools}
+  cp "$rescue"/{vmlinuz,initrd,packages.txt} "$home/rescue/"
   cp -a "${qemu%/bin/*}" "$home/qemu"
   name_qemu >"$home/qemu/build"
   cp "$leash" "$home/leash"
@@ -221,7 +223,7 @@ needed_libc() {
 set_apart() { # <Belay's folder>
   local part
   mkdir "$1/dist"
-  for part in belay belay.aot belay-links clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
+  for part in belay belay.aot belay-links clock.so command.aot java leash lib parts qemu rescue speaks tools version; do mv "$1/$part" "$1/dist/"; done
   mv "$1"/belay-*.so "$1/dist/"
   install -m 755 "$root/deployment/package/front" "$1/belay"
 }

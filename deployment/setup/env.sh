@@ -6,6 +6,7 @@
 #   need_qemu    BELAY_QEMU, BELAY_QSD, BELAY_QEMU_IMG
 #   need_leash   BELAY_LEASH
 #   need_guest   BELAY_GUEST_KERNEL, BELAY_GUEST_INITRD
+#   need_rescue  BELAY_RESCUE_GUEST
 #   need_programs  BELAY_GUEST_PROGRAMS
 #   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
@@ -13,6 +14,7 @@
 #   need_restic  (only installs a package)
 #   need_totp    (only installs a package)
 #   need_xfs     (only installs a package)
+#   need_file_systems  (only installs packages)
 #   need_backup  BELAY_SEAWEEDFS, BELAY_REST_SERVER
 #   need_browser BELAY_AXE
 #   need_login   BELAY_SAMBA, BELAY_KEYCLOAK
@@ -57,6 +59,11 @@ need_guest() {
   export BELAY_GUEST_KERNEL BELAY_GUEST_INITRD
 }
 
+need_rescue() {
+  BELAY_RESCUE_GUEST=${BELAY_RESCUE_GUEST:-$("$belay_deployment/guest/rescue.sh")} || exit
+  export BELAY_RESCUE_GUEST
+}
+
 # What encrypts between the nodes of a lab.
 need_tunnel() {
   "$belay_deployment/setup/packages.sh" wg:wireguard-tools
@@ -76,6 +83,9 @@ need_restic() { need_packages restic; }
 need_totp() { need_packages oathtool; }
 
 need_xfs() { need_packages mkfs.xfs:xfsprogs; }
+
+# Tools that write file systems without mounting them.
+need_file_systems() { need_packages mkntfs:ntfs-3g; }
 
 need_backup() {
   need_restic

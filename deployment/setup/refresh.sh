@@ -10,7 +10,7 @@ case ${1:-} in
     cat <<'HELP'
 usage: ./belay refresh
 
-Fetch Debian's updates, including security fixes, for the cached QEMU, JDK, WireGuard tools and test guest.
+Fetch Debian's updates, including security fixes, for the cached QEMU, JDK, WireGuard tools, test guest and rescue guest.
 Old copies are kept, so running VMs and nodes are not affected. See docs/update.md for how to switch them.
 A tested QEMU is replaced by an untested one only with BELAY_REFRESH=untested.
 
@@ -35,5 +35,5 @@ refresh() { # <script>
   [ "$(copies jdk)" = "$jdk" ] || rm -f "$target/.built"
 }
 
-for script in qemu.sh jdk.sh wg.sh wireguard.sh ../guest/build.sh ../ceph/build.sh; do refresh $script; done
+for script in qemu.sh jdk.sh wg.sh wireguard.sh ../guest/build.sh ../guest/rescue.sh ../ceph/build.sh; do refresh $script; done
 say "the downloads in $belay_cache are refreshed"

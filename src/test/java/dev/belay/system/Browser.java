@@ -176,6 +176,12 @@ final class Browser implements AutoCloseable {
         });
     }
 
+    void saveDownloadsIn(Path directory) {
+        sendDevToolsCommand(
+                "Browser.setDownloadBehavior",
+                Map.of("behavior", "allow", "downloadPath", directory.toString()));
+    }
+
     void clickElement(String selector) {
         poll().untilAsserted(
                         () -> post(findElementUrl("css selector", selector) + "/click", Map.of()));

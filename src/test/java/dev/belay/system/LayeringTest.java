@@ -177,7 +177,7 @@ class LayeringTest {
         assertLayers(
                 "dev.belay.qemu",
                 ". uplink",
-                "pair backup",
+                "pair backup isolated",
                 "lockstep migration",
                 "mirror",
                 "replication",

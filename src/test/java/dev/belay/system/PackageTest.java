@@ -104,6 +104,15 @@ class PackageTest {
                 node=$!
                 until belay server list; do kill -0 $node || { cat /root/node.log; exit 1; }; done
                 belay vm create -f /usr/lib/belay/guest/vm.yaml --wait
+                mkdir /root/backups /root/content
+                echo saved >/root/content/note
+                mke2fs -q -t ext4 -d /root/content /root/disk 16M
+                echo '{name: files, memoryMiB: 64, disks: [{name: data, kind: mirrored, format: raw, image: /root/disk}]}' >/root/files.yaml
+                belay vm create -f /root/files.yaml --wait
+                belay vm stop files --wait --kill
+                belay vm backup files --to /root/backups
+                belay vm files files /data/note --to /root
+                cmp /root/note /root/content/note
 
                 if dpkg --remove belay; then exit 1; fi
                 belay vm show first | grep -q 'state  *Running'

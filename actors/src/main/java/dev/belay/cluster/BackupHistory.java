@@ -6,11 +6,14 @@ import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.JobGap;
+import dev.belay.decision.backup.JobResults;
+import dev.belay.decision.backup.RestoreTests;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -285,5 +288,26 @@ public final class BackupHistory {
     /** Returns the cluster ID that is stored in backups, or empty until the first VM is created. */
     public synchronized Optional<String> clusterId() {
         return Optional.of(clusterId).filter(id -> !id.isEmpty());
+    }
+
+    /**
+     * Omits the failures that no longer matter: their backup is gone, and no job tests its series.
+     */
+    public RestoreTests currentRestoreTests(VmState.Present vm) {
+        var testedSeries =
+                jobs().all().stream()
+                        .map(JobResults::job)
+                        .filter(job -> job.testEveryDays() > 0 && job.covers(vm))
+                        .map(job -> job.options().series())
+                        .toList();
+        return new RestoreTests(
+                owners().restoreTestsOf(vm.name()).all().stream()
+                        .filter(test ->
+                                test.outcome() != RestoreTest.Outcome.FAILED
+                                        || testedSeries.contains(test.series())
+                                        || owners().findByName(vm.name())
+                                                .filter(owner -> owner.hasBackup(test.backup()))
+                                                .isPresent())
+                        .toList());
     }
 }

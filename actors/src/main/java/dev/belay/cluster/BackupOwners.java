@@ -6,6 +6,7 @@ import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupSources;
+import dev.belay.decision.backup.RestoreTests;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.VmName;
@@ -73,6 +74,7 @@ public final class BackupOwners {
 
         List<SnapshotRecord> snapshots = List.of();
         List<BackupDamage> damage = List.of();
+        RestoreTests restoreTests = RestoreTests.NONE;
 
         /** When each backup or snapshot was completed, by its directory's name. */
         final Map<String, Instant> completionTimes = new HashMap<>();
@@ -220,6 +222,11 @@ public final class BackupOwners {
                             .ifPresent(vm -> addSnapshot(vm, snapshotEvent.snapshot()));
             case BackupPlanEvent.BackupDamageChanged(_, _, var id, var damage) ->
                     findVm(id).ifPresent(vm -> vm.ownerState.damage = damage);
+            case BackupPlanEvent.RestoreTested(_, _, var id, var test) ->
+                    findVm(id)
+                            .ifPresent(vm ->
+                                    vm.ownerState.restoreTests =
+                                            vm.ownerState.restoreTests.with(test));
             case BackupPlanEvent.BackupRemoved(_, _, var id, var name, var directory) ->
                     findVm(id).ifPresent(vm -> removeBackup(vm.ownerState, name, directory));
         }
@@ -275,6 +282,10 @@ public final class BackupOwners {
                                     Stream.ofNullable(vm.ownerState.completionTimes.get(backup)))
                             .findFirst();
                 });
+    }
+
+    public synchronized RestoreTests restoreTestsOf(VmName name) {
+        return latestVm(name).map(vm -> vm.ownerState.restoreTests).orElse(RestoreTests.NONE);
     }
 
     /** Returns the IDs of the most recent VM with the given name, oldest first. */
@@ -351,7 +362,8 @@ public final class BackupOwners {
                             new SavedModel.SavedOwner(
                                     List.copyOf(owner.targetDirectories),
                                     owner.snapshots,
-                                    owner.damage));
+                                    owner.damage,
+                                    owner.restoreTests.all()));
                     owner.diskNamesByBackup.forEach((backup, disks) ->
                             records.add(
                                     new SavedModel.SavedBackup(
@@ -392,6 +404,7 @@ public final class BackupOwners {
                     owner.targetDirectories.addAll(saved.targetDirectories());
                     owner.snapshots = saved.snapshots();
                     owner.damage = saved.damage();
+                    owner.restoreTests = new RestoreTests(saved.restoreTests());
                     owners.add(owner);
                 }
                 case SavedModel.SavedBackup(var owner, var name, var disks, var completedAt) -> {

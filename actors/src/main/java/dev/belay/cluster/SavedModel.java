@@ -8,6 +8,7 @@ import dev.belay.decision.vm.state.OutdatedCopies;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.ServerName;
 import dev.belay.model.Since;
 import dev.belay.model.StoredBackup;
@@ -58,7 +59,8 @@ public sealed interface SavedModel {
     record SavedOwner(
             List<String> targetDirectories,
             List<SnapshotRecord> snapshots,
-            List<BackupDamage> damage)
+            List<BackupDamage> damage,
+            List<RestoreTest> restoreTests)
             implements SavedModel {}
 
     record SavedBackup(

@@ -133,6 +133,8 @@ public interface ServerInspector {
 
     BackupStore backups();
 
+    IsolatedGuests isolatedGuests();
+
     /** Returns whether a backup, snapshot or resize is using the VM's disks on this server. */
     boolean hasRunningDiskJob(VmName vm);
 

@@ -6,6 +6,7 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.FileRequest;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.OffsiteCopy;
 import dev.belay.model.ReplicaId;
@@ -283,6 +284,24 @@ public final class ServerQueryHandler {
         @Override
         public void handle(QueryContext context) {
             replyWithChannel(context.inspector().backups().verifyDue(request), replyTo, context);
+        }
+    }
+
+    public record TestBackup(String directory, VmSpec spec, ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(
+                    context.inspector().isolatedGuests().test(directory, spec), replyTo, context);
+        }
+    }
+
+    public record ReadBackupFiles(FileRequest request, ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(
+                    context.inspector().isolatedGuests().readFiles(request), replyTo, context);
         }
     }
 

@@ -143,6 +143,11 @@ public final class BackupImage implements AutoCloseable {
         return List.copyOf(layers);
     }
 
+    /** Returns every path that QEMU opens for {@link #qemuName}. */
+    public List<Path> openPaths() {
+        return handles.stream().map(FileHandle::path).toList();
+    }
+
     public String qemuName() {
         return layers.getFirst().qemuName();
     }

@@ -233,6 +233,13 @@ public final class RouteTable extends AllDirectives {
                 path.startsWith("/vms/{name}"));
     }
 
+    /**
+     * Returns the decoded backup from a path such as {@code /api/v1/vms/{name}/backups/{backup}}.
+     */
+    public static String backupParameter(HttpRequest request) {
+        return pathSegments(request).get(5);
+    }
+
     public static String lastSegment(HttpRequest request) {
         return pathSegments(request).getLast();
     }

@@ -131,10 +131,16 @@ public final class TaskRegistry {
 
     /** Records a change that has no event of its own, so that it appears in the activity log. */
     public void recordDone(HttpRequest request, String title, Optional<VmName> vm) {
-        var _ =
-                track(request, title, vm, Source.single(ProgressLine.succeeded(Map.of())))
-                        .to(Sink.ignore())
-                        .run(materializer(request));
+        record(request, title, vm, Source.single(ProgressLine.succeeded(Map.of())));
+    }
+
+    /** Tracks work whose response is not its progress. */
+    public void record(
+            HttpRequest request,
+            String title,
+            Optional<VmName> vm,
+            Source<ProgressLine, ?> progress) {
+        var _ = track(request, title, vm, progress).to(Sink.ignore()).run(materializer(request));
     }
 
     /** Returns the running and the most recent finished tasks, newest first. */

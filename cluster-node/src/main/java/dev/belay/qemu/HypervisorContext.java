@@ -36,7 +36,8 @@ record HypervisorContext(
         Set<VmName> vmsBeingVerified,
         LocalBackupStore backups,
         LocalImageStore images,
-        Confinement confinement) {
+        Confinement confinement,
+        QemuIsolatedGuests isolatedGuests) {
     static HypervisorContext of(QemuSettings settings, PeerQemuBuilds peerBuilds) {
         var tapNames = TapNames.of(settings);
         var packetFilter = new PacketFilter(tapNames.filterTableName(), settings.killBudget());
@@ -44,6 +45,8 @@ record HypervisorContext(
         var configuredInstallation = new QemuInstallation(settings);
         var replicas = new ReplicaRegistry();
         var bulkQueue = new BulkQueue();
+        var images = new LocalImageStore(settings, bulkQueue);
+        var confinement = new Confinement(settings);
         return new HypervisorContext(
                 settings,
                 configuredInstallation,
@@ -61,7 +64,8 @@ record HypervisorContext(
                 ConcurrentHashMap.newKeySet(),
                 new LocalBackupStore(
                         QueuedCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
-                new LocalImageStore(settings, bulkQueue),
-                new Confinement(settings));
+                images,
+                confinement,
+                new QemuIsolatedGuests(configuredInstallation, confinement, images));
     }
 }

@@ -40,6 +40,7 @@ import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
+import dev.belay.replica.IsolatedGuests;
 import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepForecast;
 import dev.belay.replica.LockstepStatistics;
@@ -117,6 +118,7 @@ final class QemuServerInspector implements ServerInspector {
     @Override
     public List<String> installationProblems() {
         if (installationCheckStarted.compareAndSet(false, true)) {
+            context.isolatedGuests().removeLeftovers();
             // Test now whether QEMU can run with reduced privileges, so that the first failover is
             // not delayed.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
@@ -412,6 +414,11 @@ final class QemuServerInspector implements ServerInspector {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    @Override
+    public IsolatedGuests isolatedGuests() {
+        return context.isolatedGuests();
     }
 
     @Override

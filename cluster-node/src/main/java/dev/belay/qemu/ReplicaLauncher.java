@@ -167,6 +167,7 @@ final class ReplicaLauncher {
             }
             terminator.terminate(files, StopMode.KILL, tapDevices);
         }
+
         var installation = installationSupplier.get();
         var files = ReplicaFiles.of(settings.runDir(), replicaId.vm(), replicaId.epoch());
         var replica =
@@ -193,6 +194,7 @@ final class ReplicaLauncher {
 
     ReplicaStartSequence newStartSequence(
             Replica replica, StartAttempt attempt, QemuInstallation installation) {
+        context.isolatedGuests().yieldTo(replica.replicaId().vm());
         var copyTracker =
                 new QueuedCopyTracker(
                         context.bulkQueue(), replica.spec(), attempt::throwIfAbortedOrCopyCanceled);

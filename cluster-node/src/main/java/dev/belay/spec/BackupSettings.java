@@ -22,7 +22,8 @@ public final class BackupSettings {
                 .put("keepDaily", job.retention().days())
                 .put("keepWeekly", job.retention().weeks())
                 .put("keepMonthly", job.retention().months())
-                .put("verifyEveryDays", job.verifyEveryDays());
+                .put("verifyEveryDays", job.verifyEveryDays())
+                .put("testEveryDays", job.testEveryDays());
     }
 
     public static JsonNode of(NamedTarget target) {

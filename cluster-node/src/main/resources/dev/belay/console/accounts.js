@@ -9,7 +9,7 @@ import { time } from './words.js';
 /** @import { Input, Values } from './orders.js' */
 /** @import { Session } from './types.js' */
 
-/** @typedef {{name: string, role: string, vms: string[]}} Account */
+/** @typedef {{name: string, role: string, vms: string[], files?: boolean}} Account */
 /** @typedef {Account & {invitedUntil: ?string, totp: boolean}} User */
 
 const DAY_SECONDS = 86_400;
@@ -22,11 +22,12 @@ const NAME = { label: 'Name', name: 'name', isRequired: true };
 const roleInputs = (roles, now) => [
   { label: 'Role', name: 'role', now: now?.role.toLowerCase(), choices: () => roles },
   { label: 'Only these VMs (comma-separated, * is a wildcard)', name: 'vms', now: now?.vms.join(', '), placeholder: 'all' },
+  { label: 'Files in backups', name: 'files', now: `${Boolean(now?.files) && now?.role !== 'ADMIN'}`, choices: () => [['false', 'No access, unless admin'], ['true', 'List and download']] },
 ];
 
 const body = (/** @type {Values} */ values) => ({ ...values, vms: split(values.vms) });
 
-const rights = (/** @type {Account} */ { role, vms }) => `${role.toLowerCase()}${vms.length ? ` of ${vms.join(', ')}` : ''}`;
+const rights = (/** @type {Account} */ { role, vms, files }) => `${role.toLowerCase()}${vms.length ? ` of ${vms.join(', ')}` : ''}${files && role !== 'ADMIN' ? ' with files' : ''}`;
 
 const invitation = (/** @type {{name: string, word: string, api: string, end: string}} */ { name, word, api, end }) =>
   html`<p>Give this invitation code to ${name}, who sets a password with it at ${api}. It works once, until ${time(end)}, and is not shown again.</p>

@@ -2,6 +2,7 @@
 import * as activity from './activity.js';
 import * as admin from './admin.js';
 import { forget } from './background.js';
+import * as files from './backup-files.js';
 import * as backups from './backups-page.js';
 import { close, cluster, follow, look, open } from './cluster.js';
 import { explain, useRemedies } from './explain.js';
@@ -29,7 +30,7 @@ import { time } from './words.js';
 
 useRemedies(remedyFor);
 
-const pages = { '': overview, activity, admin, backups, import: importing, new: newVm, nodes, storage, vm, vms, screen, server, terminal, 'what-if': whatIf };
+const pages = { '': overview, activity, admin, backups, files, import: importing, new: newVm, nodes, storage, vm, vms, screen, server, terminal, 'what-if': whatIf };
 
 /** What the address asks for: a page, the name of a VM or node, and a tab. */
 function asked() {

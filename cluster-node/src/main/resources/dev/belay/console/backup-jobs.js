@@ -3,17 +3,19 @@ import { send } from './cluster.js';
 import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { button, given, plain, warnings } from './orders.js';
+import { testResult } from './restore-tests.js';
 import { item, items, operatesAllVms } from './ui.js';
 import { plural, time } from './words.js';
 /** @import { Input, Values } from './orders.js' */
+/** @import { RestoreTest } from './restore-tests.js' */
 /** @import { Session } from './types.js' */
 
 /**
  * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null, protection?: string, warnings?: string[]}} Target
  * @typedef {{began: string, ended: string, remark: string, pruningFailed?: boolean} | null} Attempt
- * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean}} VmResult
+ * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean, tested?: ?RestoreTest}} VmResult
  * @typedef {{name: string, target: string, tag: string | null, everyHours: number, at: string, zone: string,
- *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, vms: VmResult[], warnings?: string[]}} Job
+ *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, testEveryDays?: number, vms: VmResult[], warnings?: string[]}} Job
  * @typedef {{vm: string, hasBackup: boolean, reason: string}} MissingVm
  */
 
@@ -58,6 +60,7 @@ const jobItem = (job, targets, me) => item(
     ${job.everyHours === 24 ? 'daily at' : `every ${job.everyHours} h from`} ${job.at} (${job.zone}).
     Keeps the last ${job.keepLast}, and ${job.keepDaily} daily, ${job.keepWeekly} weekly and ${job.keepMonthly} monthly.
     ${job.verifyEveryDays ? `Verifies each backup every ${plural(job.verifyEveryDays, 'day')}.` : 'Never verifies its backups.'}
+    ${job.testEveryDays ? `Tests a restore every ${plural(job.testEveryDays, 'day')}.` : nothing}
     ${job.vms.length ? results(job.vms) : html`<span class="refusal">It selects no VM.</span>`}
     ${job.warnings?.map((text) => html`<div class="refusal">${explain(text)}</div>`)}`,
   operatesAllVms(me) ? html`
@@ -69,8 +72,8 @@ const jobItem = (job, targets, me) => item(
 /** Failures are always shown. */
 function results(/** @type {VmResult[]} */ vms) {
   if (vms.length <= SHOWN) return vms.map(resultLine);
-  const failures = vms.filter(({ saved, copied, failed, copyFailed, verifyFailed, damaged, savedRemoved }) =>
-    warningOf(saved?.remark ?? '') || copied?.pruningFailed || failed || copyFailed || verifyFailed || damaged || savedRemoved);
+  const failures = vms.filter(({ saved, copied, failed, copyFailed, verifyFailed, damaged, savedRemoved, tested }) =>
+    warningOf(saved?.remark ?? '') || copied?.pruningFailed || failed || copyFailed || verifyFailed || damaged || savedRemoved || (tested && tested.outcome !== 'PASSED'));
   return html`${failures.map(resultLine)}<details><summary>${vms.filter(({ saved, savedRemoved }) => saved && !savedRemoved).length} of ${plural(vms.length, 'VM')} saved</summary>
     ${vms.filter((vm) => !failures.includes(vm)).map(resultLine)}</details>`;
 }
@@ -78,14 +81,15 @@ function results(/** @type {VmResult[]} */ vms) {
 /** A remark names the server, any warnings, and what retention has removed. */
 const warningOf = (/** @type {string} */ remark) => remark.replace(/^On [\w-]+(: )?/, '').replace(/(^|; )removed [^;]*$/, '');
 
-const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
+const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved, tested }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
   ${saved && !savedRemoved ? `saved ${time(saved.began)}` : saved ? `last run ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}${verified ? `, due backups checked ${time(verified.ended)}` : ''}.
-  ${saved && !savedRemoved && warningOf(saved.remark) ? html`<span class="refusal">Warning: ${explain(warningOf(saved.remark))}</span>` : nothing}
+  ${saved && !savedRemoved && warningOf(saved.remark) ? html`<span class="refusal">Warning: ${explain(warningOf(saved.remark).replace(/\.?$/, '.'))}</span>` : nothing}
   ${copied?.pruningFailed ? html`<span class="refusal">✕ Off site: ${explain(warningOf(copied.remark))}</span>` : nothing}
   ${failed ? html`<span class="refusal">✕ Failed: ${explain(failed.remark)}</span>` : nothing}
   ${copyFailed ? html`<span class="refusal">✕ Off-site copy failed: ${explain(copyFailed.remark)}</span>` : nothing}
   ${savedRemoved ? html`<span class="refusal">✕ That backup was removed</span>` : nothing}
   ${damaged ? html`<span class="refusal">✕ ${plural(damaged, 'damaged backup')}</span>` : nothing}
+  ${tested ? testResult(tested) : nothing}
   ${verifyFailed ? html`<span class="refusal">✕ Verification failed: ${explain(verifyFailed.remark)}</span>` : nothing}</div>`;
 
 /**
@@ -128,6 +132,7 @@ const editJob = (targets, taken, job) => settingsButton('job', 'A new or changed
   { label: 'Keep weekly', name: 'keepWeekly', now: '4' },
   { label: 'Keep monthly', name: 'keepMonthly', now: '3' },
   { label: 'Days between verifications (0 for never)', name: 'verifyEveryDays', placeholder: '30' },
+  { label: 'Days between restore tests (0 for never)', name: 'testEveryDays', placeholder: '0' },
 ], taken, job && withDefaultKeepLast(job));
 
 /** An empty field follows the interval, so that a job that becomes hourly still keeps a day. */

@@ -1,13 +1,16 @@
 // A VM's snapshots, backups and backup schedule.
 import { latest, loaded } from './background.js';
+import { filesLink } from './backup-files.js';
 import { get, send } from './cluster.js';
 import { explain } from './explain.js';
 import { html, nothing } from './lit-html.js';
 import { button, given } from './orders.js';
+import { testButton, testResult } from './restore-tests.js';
 import { currentTasks } from './tasks.js';
 import { item, items, mayOrder, operatesAllVms } from './ui.js';
 import { bytes, time } from './words.js';
 /** @import { Input } from './orders.js' */
+/** @import { RestoreTest } from './restore-tests.js' */
 /** @import { Session, Task, Vm } from './types.js' */
 
 /**
@@ -125,13 +128,15 @@ const clone = (vm, from) => button('Clone', {
 /** @type {(vm: Vm, me: Session, backup: Backup) => unknown} */
 const row = (vm, me, backup) => {
   const verb = backup.snapshot ? 'Revert' : 'Restore';
+  const test = /** @type {RestoreTest[] | undefined} */ (latest(`vms/${vm.name}/restore-tests`))?.find((one) => backup.folder.endsWith(`/${one.backup}`));
   const detached = backup.detaches.length ? ` These disks were added since, and are detached: ${backup.detaches.join(', ')}.` : '';
   return backupItem(vm.name, me, backup, html`${mayOrder(me) ? button(verb, {
     title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${reference(backup)}`, isDangerous: true,
     text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}.${detached} To go back, shut the VM down and use Undo revert, before you remove the replaced disks ${hasSharedDisk(vm) ? 'from their storage' : 'under Storage'}.`,
     inputs: operatesAllVms(me) ? storageInputs(vm) : [],
   }) : nothing}
-    ${operatesAllVms(me) ? clone(vm, backup) : nothing}`);
+    ${mayOrder(me) ? testButton(vm.name, backup.name, reference(backup)) : nothing}
+    ${operatesAllVms(me) ? clone(vm, backup) : nothing}`, test);
 };
 
 const consistency = (/** @type {Backup} */ { freezeHeld }) => (freezeHeld ? ', file systems frozen' : freezeHeld === false ? ', crash-consistent' : '');
@@ -139,16 +144,18 @@ const consistency = (/** @type {Backup} */ { freezeHeld }) => (freezeHeld ? ', f
 /** @type {Record<string, string>} */
 const PROBLEMS = { SAVED: 'Damaged', FAILED: 'Failed', UNAVAILABLE: 'Unavailable', MISSING: 'Missing' };
 
-/** @type {(vm: string, me: Session, backup: Backup, actions: unknown) => unknown} */
-export const backupItem = (vm, me, backup, actions) => {
+/** @type {(vm: string, me: Session, backup: Backup, actions: unknown, test?: RestoreTest) => unknown} */
+export const backupItem = (vm, me, backup, actions, test) => {
   const kind = backup.snapshot ? 'Snapshot' : backup.parent ? 'Incremental backup' : 'Full backup';
   if (backup.state === 'SAVING') return item(backup.name, `${kind}, ${time(backup.created)}, being saved`, nothing);
   return item(
     backup.name,
     html`${kind}, ${time(backup.created)}${consistency(backup)}${backup.servers.length ? `, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}` : ''}
       ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${explain(backup.problem)}</span>` : nothing}
+      ${test ? testResult(test) : nothing}
       ${backup.sourceDoubt ? html`<span class="refusal">Doubtful, because ${backup.sourceDoubt}.</span>` : nothing}`,
     html`${backup.problem ? nothing : actions}
+    ${me.files && !backup.problem ? html`<a class="button" href=${filesLink({ vm, vmId: backup.vmId, backup: backup.folder, path: '', after: '' })}>Browse files</a>` : nothing}
     ${(backup.snapshot ? mayOrder(me) : operatesAllVms(me)) ? button('Remove', {
     title: `Remove ${backup.name}?`, method: 'DELETE', path: pathOf(vm, backup),
     text: 'This cannot be undone. Its space is freed once no later one depends on it.',

@@ -7,25 +7,25 @@ import { item, items, split } from './ui.js';
 /** @import { Input, Order, Values } from './orders.js' */
 
 /**
- * @typedef {{group: string, role: string, vms: string[]}} GroupRole
+ * @typedef {{group: string, role: string, vms: string[], files?: boolean}} GroupRole
  * @typedef {{name: string, caCertificate: ?string, groups: GroupRole[], servers?: string[], baseDn?: string, bindDn?: string, userAttribute?: string,
  *   issuer?: string, clientId?: string, scopes?: string[], groupsClaim?: string}} Provider
  */
 
-const GROUP_LINE = /^(\S+)(?: of ([^:]*))?: (.*)$/;
+const GROUP_LINE = /^(\S+)(?: of ([^:]*?))?( with files)?: (.*)$/;
 const AGAIN = 'needed again for a new server or certificate';
 
-const toLine = (/** @type {GroupRole} */ { group, role, vms }) => `${role.toLowerCase()}${vms.length ? ` of ${vms.join(', ')}` : ''}: ${group}`;
+const toLine = (/** @type {GroupRole} */ { group, role, vms, files }) => `${role.toLowerCase()}${vms.length ? ` of ${vms.join(', ')}` : ''}${files ? ' with files' : ''}: ${group}`;
 
 function fromLine(/** @type {string} */ line) {
-  const [, role, vms = '', group] = line.match(GROUP_LINE) ?? [];
-  return { group, role, vms: split(vms) };
+  const [, role, vms = '', files, group] = line.match(GROUP_LINE) ?? [];
+  return { group, role, vms: split(vms), files: Boolean(files) };
 }
 
 async function save(/** @type {Values} */ { name, groups, ...rest }) {
   const lines = groups.split('\n').map((line) => line.trim()).filter(Boolean);
   const misfit = lines.find((line) => !GROUP_LINE.test(line));
-  if (misfit) return { problem: { detail: `'${misfit}' has no role.`, hint: "Begin the line with 'viewer: ', 'operator: ', 'operator of web*: ' or 'admin: '." } };
+  if (misfit) return { problem: { detail: `'${misfit}' has no role.`, hint: "Begin the line with 'viewer: ', 'operator: ', 'operator of web*: ', 'viewer with files: ' or 'admin: '." } };
   return send('PUT', `providers/${encodeURIComponent(name)}`, {
     ...Object.fromEntries(Object.entries(given(rest)).map(([field, text]) => [field, ['servers', 'scopes'].includes(field) ? split(text) : text])),
     groups: lines.map(fromLine),

@@ -44,6 +44,7 @@ const REMEDIES = {
   'backup job acknowledge': (_, options) => act({
     label: 'Acknowledge', title: 'Accept that the job skips these VMs?', text: 'They get no further alert.', path: `backup-jobs/${encodeURIComponent(options.split(' ')[3] ?? '')}/acknowledge`,
   }),
+  'backup test': vmPage('Backups', 'backups'),
   'backup resume': (_, options) => act({
     label: options.includes('--force') ? 'Resume anyway' : 'Resume backups', title: 'Resume backups?', text: 'Retention then removes older backups again.', path: `backups/resume?force=${options.includes('--force')}`,
   }),

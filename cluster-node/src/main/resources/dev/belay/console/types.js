@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{detail: string, hint: string, type?: string}} Problem
- * @typedef {{name: string, role: string, vms: string[], end: ?string, totp: boolean, totpRequired: boolean}} Session
+ * @typedef {{name: string, role: string, vms: string[], end: ?string, totp: boolean, totpRequired: boolean, files?: boolean}} Session
  * @typedef {{name: string, role: string, state: string, api: string, memoryMiB: ?number, freeMiB: ?number, vms: number, voter: boolean, reachable: boolean}} NodeLine
  * @typedef {{name: string, level: string, condition: string, primary: ?string, secondary: ?string, percent: ?number, tags: string[],
  *   address: ?string, cpus: number, memoryMiB: number, guestAgent: boolean, pending: boolean}} VmLine

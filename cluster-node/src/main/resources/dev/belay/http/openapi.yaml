@@ -2153,6 +2153,84 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/backups/{backup}/files:
+    parameters: [{$ref: '#/components/parameters/vm'}, {name: backup, in: path, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}]
+    get:
+      tags: [VMs]
+      operationId: listBackupFiles
+      x-role: viewer
+      summary: List a directory in a backup or snapshot
+      description: >-
+        Needs the admin role, or the permission files. The root lists the volumes. In names and paths, %, the backslash
+        and all bytes that are not visible characters are percent-encoded.
+      parameters:
+        - {name: path, in: query, description: 'The names from the volume on, joined by /', schema: {type: string, default: /}}
+        - {name: after, in: query, description: The value of next on the previous page, schema: {type: string}}
+        - {name: vmId, in: query, description: 'Selects a deleted VM with this name, as listed by GET /backups/deleted', schema: {type: string}}
+      responses:
+        '200': {description: 'Up to 1000 entries, unsorted', content: {application/json: {schema: {$ref: '#/components/schemas/FilePage'}}}}
+        '202': {description: The backup is still being opened. Repeat the request, content: {application/json: {schema: {type: object, required: [starting], properties: {starting: {type: boolean}}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/backups/{backup}/download:
+    parameters: [{$ref: '#/components/parameters/vm'}, {name: backup, in: path, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}]
+    get:
+      tags: [VMs]
+      operationId: downloadBackupFile
+      x-role: viewer
+      summary: Download a file or directory from a backup or snapshot
+      description: >-
+        Needs the admin role, or the permission files. List a directory first, until the backup is open. If a read fails,
+        the connection is aborted, and the download's task has the reason.
+      parameters:
+        - {name: path, in: query, required: true, description: As for a listing, schema: {type: string}}
+        - {name: zip, in: query, description: Send a directory as ZIP instead of tar, schema: {type: boolean, default: false}}
+        - {name: vmId, in: query, description: 'Selects a deleted VM with this name, as listed by GET /backups/deleted', schema: {type: string}}
+      responses:
+        '200': {description: An attachment, content: {application/octet-stream: {schema: {type: string, format: binary}}, application/x-tar: {schema: {type: string, format: binary}}, application/zip: {schema: {type: string, format: binary}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/restore-tests:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: listRestoreTests
+      x-role: viewer
+      summary: List a VM's latest restore tests, newest first
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/RestoreTest'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      tags: [VMs]
+      operationId: testRestore
+      x-role: operator
+      summary: Verify a backup, and boot it in isolation
+      description: >-
+        The last line has the outcome. It is done only if the test passed, and an error otherwise. Closing the
+        connection cancels the test, which then has no result.
+      parameters:
+        - {name: from, in: query, description: The name or directory of a snapshot or backup. Defaults to the newest backup, schema: {type: string}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/RestoreTestStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/snapshots:
     parameters: [{$ref: '#/components/parameters/vm'}]
     post:
@@ -2747,7 +2825,7 @@ components:
         directory: {type: string, maxLength: 200, description: An absolute path on the servers}
         repository: {type: string, maxLength: 200, description: A restic repository for off-site copies}
         credentials: {type: string, maxLength: 200, description: The absolute path of a file on the servers with restic's environment. Required with a repository}
-        appendOnly: {type: boolean, default: false, description: "The repository refuses deletions. Belay then removes no off-site copies, and checks daily that it cannot"}
+        appendOnly: {type: boolean, default: false, description: "The repository refuses deletions. Belay then removes no off-site copies, and checks after each upload that it cannot"}
     BackupTarget:
       type: object
       required: [name, directory, repository, credentials, warnings, appendOnly, protection]
@@ -2758,7 +2836,7 @@ components:
         credentials: {type: string, nullable: true}
         warnings: {type: array, items: {type: string}, description: 'The servers that cannot write there, in the response to the request that saves the target'}
         appendOnly: {type: boolean}
-        protection: {type: string, enum: [NONE, UNCHECKED, PROTECTED, UNPROTECTED], description: 'Whether the repository refused the latest attempt to delete. NONE without appendOnly, and UNCHECKED until the first copy'}
+        protection: {type: string, enum: [NONE, UNCHECKED, PROTECTED, UNPROTECTED], description: 'Whether the repository refused the latest attempt to delete. NONE without appendOnly, and UNCHECKED without a copy in the last two days'}
     BackupJobSettings:
       type: object
       required: [target]
@@ -2773,9 +2851,10 @@ components:
         keepWeekly: {type: integer, format: int32, minimum: 0, maximum: 100, default: 4}
         keepMonthly: {type: integer, format: int32, minimum: 0, maximum: 120, default: 3}
         verifyEveryDays: {type: integer, format: int32, minimum: 0, maximum: 365, default: 30, description: After how many days each backup is verified again. 0 means never}
+        testEveryDays: {type: integer, format: int32, minimum: 0, maximum: 365, default: 0, description: How often each VM's newest backup gets a restore test. 0 means never}
     BackupJob:
       type: object
-      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms, verifyEveryDays, warnings]
+      required: [name, target, tag, everyHours, at, zone, keepLast, keepDaily, keepWeekly, keepMonthly, vms, verifyEveryDays, warnings, testEveryDays]
       properties:
         name: {type: string}
         target: {type: string}
@@ -2789,10 +2868,11 @@ components:
         keepMonthly: {type: integer, format: int32}
         vms: {type: array, items: {$ref: '#/components/schemas/BackupJobResult'}}
         verifyEveryDays: {type: integer, format: int32}
-        warnings: {type: array, items: {type: string}, description: 'The VMs that the job has lost or cannot back up, a tag that no VM has, or a pause'}
+        warnings: {type: array, items: {type: string}, description: 'The VMs that the job has lost or cannot back up, a tag that no VM has, a pause, or VMs that it cannot test'}
+        testEveryDays: {type: integer, format: int32}
     BackupJobResult:
       type: object
-      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved]
+      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved, tested]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         next: {type: string, nullable: true, format: date-time, description: Null until the VM has run}
@@ -2804,6 +2884,49 @@ components:
         verifyFailed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt to verify, if it could not be completed'}
         damaged: {type: integer, description: 'How many backups and snapshots of the VM are known to be damaged, whichever job made them'}
         savedRemoved: {type: boolean, description: 'Whether the backup in saved is no longer on record, as after its removal'}
+        tested: {allOf: [{$ref: '#/components/schemas/RestoreTest'}], description: 'An unresolved failure of a restore test of this job''s backups, or else their latest pass, or else why they were not tested'}
+    FilePage:
+      type: object
+      required: [path, entries, next]
+      properties:
+        path: {type: string}
+        entries:
+          type: array
+          items:
+            type: object
+            required: [name, type, bytes, modified, problem]
+            properties:
+              name: {type: string}
+              type: {type: string, enum: [FILE, DIRECTORY, LINK, OTHER, UNREADABLE]}
+              bytes: {type: integer, format: int64}
+              modified: {type: string, format: date-time}
+              problem: {type: string, nullable: true, description: Why a volume cannot be read}
+        next: {type: string, nullable: true, description: Null on the last page}
+    RestoreTest:
+      type: object
+      nullable: true
+      required: [at, backup, newest, outcome, detail, series]
+      properties:
+        at: {type: string, format: date-time}
+        backup: {type: string, description: The name of the backup's directory}
+        newest: {type: boolean, description: Whether it was the newest backup of its series}
+        outcome: {type: string, enum: [PASSED, FAILED, NOT_TESTED]}
+        detail: {type: string}
+        series: {type: string}
+    RestoreTestStep:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        percent: {type: integer, format: int32}
+        bytes: {type: integer, format: int64, description: Verified so far}
+        totalBytes: {type: integer, format: int64}
+        waitingFor: {type: string}
+        warning: {type: string}
+        error: {type: string}
+        backup: {type: string}
+        outcome: {type: string, enum: [PASSED, FAILED, NOT_TESTED]}
+        detail: {type: string, description: What answered in a test that passed}
     CatalogEntry:
       type: object
       required: [vm, deleted, backups]
@@ -3605,7 +3728,7 @@ components:
         afterMs: {type: integer, format: int64, nullable: true, description: Time from failure detection until the VM was running again. Null if it kept running}
     Session:
       type: object
-      required: [open, name, role, vms, end, loginAt, certificate, totp, totpRequired]
+      required: [open, name, role, vms, end, loginAt, certificate, totp, totpRequired, files]
       properties:
         open: {type: boolean}
         name: {type: string, description: The username. The value somebody means that this node requires no login}
@@ -3616,6 +3739,7 @@ components:
         certificate: {type: string, nullable: true, description: Fingerprint of the self-signed certificate served at that URL}
         totp: {type: boolean, description: Whether the user has two-factor login}
         totpRequired: {type: boolean, description: Whether all local users need it}
+        files: {$ref: '#/components/schemas/Files'}
     Closed:
       type: object
       required: [open]
@@ -3632,9 +3756,10 @@ components:
         code: {type: string, description: 'A one-time code or recovery code. Send it after the problem code-required'}
     Role: {type: string, enum: [METRICS, VIEWER, OPERATOR, ADMIN]}
     Vms: {type: array, items: {type: string}, description: 'Restricts access to VMs that match these patterns, with * as a wildcard. Empty grants access to all VMs and the cluster'}
+    Files: {type: boolean, description: 'Whether the files in the backups of these VMs may be listed and downloaded. An admin always may'}
     User:
       type: object
-      required: [name, role, vms, invitedUntil, logins, totp]
+      required: [name, role, vms, invitedUntil, logins, totp, files]
       properties:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
@@ -3642,6 +3767,7 @@ components:
         invitedUntil: {type: string, format: date-time, nullable: true, description: 'When the invitation expires, or null if the user has set a password'}
         logins: {type: array, items: {$ref: '#/components/schemas/LoginEntry'}}
         totp: {type: boolean, description: Whether the user has two-factor login}
+        files: {$ref: '#/components/schemas/Files'}
     LoginEntry:
       type: object
       required: [from, end]
@@ -3655,6 +3781,7 @@ components:
         name: {type: string, pattern: '^[a-z][a-z0-9.-]{0,39}$'}
         role: {type: string, description: 'viewer, operator or admin'}
         vms: {$ref: '#/components/schemas/Vms'}
+        files: {$ref: '#/components/schemas/Files'}
     Invitation:
       type: object
       required: [name, role, vms, word, api, end]
@@ -3667,19 +3794,21 @@ components:
         end: {type: string, format: date-time, description: When the invitation code expires}
     Token:
       type: object
-      required: [name, role, vms, end, expired]
+      required: [name, role, vms, end, expired, files]
       properties:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
         vms: {$ref: '#/components/schemas/Vms'}
         end: {type: string, format: date-time}
         expired: {type: boolean}
+        files: {$ref: '#/components/schemas/Files'}
     Permissions:
       type: object
       required: [role]
       properties:
         role: {type: string, description: 'viewer, operator or admin'}
         vms: {$ref: '#/components/schemas/Vms'}
+        files: {$ref: '#/components/schemas/Files'}
     Changed:
       type: object
       required: [changed, warnings]
@@ -3745,6 +3874,7 @@ components:
         group: {type: string, description: 'A distinguished name, or a value of the groups claim'}
         role: {type: string, description: 'viewer, operator or admin'}
         vms: {$ref: '#/components/schemas/Vms'}
+        files: {$ref: '#/components/schemas/Files'}
     ProviderTest:
       type: object
       required: [server, works, result, groups]
@@ -3850,6 +3980,7 @@ components:
         name: {type: string, pattern: '^[a-z][a-z0-9.-]{0,39}$'}
         role: {type: string, description: 'metrics, viewer, operator or admin'}
         vms: {$ref: '#/components/schemas/Vms'}
+        files: {$ref: '#/components/schemas/Files'}
         forSeconds: {type: integer, format: int32, minimum: 60, maximum: 31622400}
     NewToken:
       type: object

@@ -32,6 +32,7 @@ import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.backup.RestoreTests;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterStateMachine;
@@ -1065,7 +1066,8 @@ public final class FakeCluster
                         this::leaseRenewals,
                         () -> DurationHistogram.Snapshot.EMPTY,
                         () -> logSize,
-                        loadHistory::latestSamples);
+                        loadHistory::latestSamples,
+                        _ -> RestoreTests.NONE);
         var resources =
                 Stream.of(
                         VmFeature.resources(api),

@@ -32,6 +32,7 @@ import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
+import dev.belay.replica.IsolatedGuests;
 import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepForecast;
 import dev.belay.replica.LockstepStatistics;
@@ -336,6 +337,11 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
 
     @Override
     public void cancelDiskCopy(ReplicaId replicaId) {}
+
+    @Override
+    public IsolatedGuests isolatedGuests() {
+        throw new UnsupportedOperationException("A simulated server boots no backups");
+    }
 
     @Override
     public BackupStore backups() {

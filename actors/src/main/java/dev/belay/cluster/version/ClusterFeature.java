@@ -49,7 +49,10 @@ public enum ClusterFeature {
     PASSED_CHECKS(5),
 
     /** A backup records whether the guest's file systems stayed frozen, also in lockstep. */
-    FREEZE_REPORTS(5);
+    FREEZE_REPORTS(5),
+
+    /** A server boots a backup in isolation, to test it or to read its files. */
+    ISOLATED_BOOTS(5);
 
     private final int version;
 

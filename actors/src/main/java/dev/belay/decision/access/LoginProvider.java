@@ -51,14 +51,25 @@ public sealed interface LoginProvider permits Directory, OidcProvider {
                             granted.stream()
                                     .filter(permissions -> permissions.role() == role)
                                     .toList();
-                    return new Permissions(
-                            role,
+                    List<String> vms =
                             highest.stream().anyMatch(Permissions::isForAllVms)
                                     ? List.of()
                                     : highest.stream()
                                             .flatMap(permissions -> permissions.vms().stream())
                                             .distinct()
-                                            .toList());
+                                            .toList();
+                    return new Permissions(role, vms, grantFilesOf(vms, granted));
                 });
+    }
+
+    /** One group's access to files must not spread to the VMs of another group. */
+    private static boolean grantFilesOf(List<String> vms, List<Permissions> granted) {
+        var withFiles = granted.stream().filter(Permissions::files).toList();
+        return withFiles.stream().anyMatch(Permissions::isForAllVms)
+                || (!vms.isEmpty()
+                        && withFiles.stream()
+                                .flatMap(permissions -> permissions.vms().stream())
+                                .toList()
+                                .containsAll(vms));
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.decision.access;
 
+import dev.belay.model.Since;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -9,8 +10,9 @@ import java.util.regex.Pattern;
  *
  * @param vms globs for VM names, in which {@code *} matches any characters. If the list is empty,
  *     the role applies to all VMs and to cluster-wide operations.
+ * @param files whether the files in these VMs' backups may be read, which an admin always may
  */
-public record Permissions(Role role, List<String> vms) {
+public record Permissions(Role role, List<String> vms, @Since(5) boolean files) {
     public static final Pattern GLOB_SYNTAX = Pattern.compile("[a-z*][a-z0-9*-]{0,39}");
 
     public static final int MAX_GLOBS = 20;
@@ -19,6 +21,14 @@ public record Permissions(Role role, List<String> vms) {
 
     public Permissions {
         vms = List.copyOf(vms);
+    }
+
+    public Permissions(Role role, List<String> vms) {
+        this(role, vms, false);
+    }
+
+    public boolean mayReadFiles() {
+        return files || role == Role.ADMIN;
     }
 
     public boolean isForAllVms() {
@@ -54,7 +64,9 @@ public record Permissions(Role role, List<String> vms) {
 
     /** Returns a description for users, such as "operator of web*". */
     public String describe() {
-        return role.label() + (isForAllVms() ? "" : " of " + String.join(", ", vms));
+        return role.label()
+                + (isForAllVms() ? "" : " of " + String.join(", ", vms))
+                + (files ? " with files" : "");
     }
 
     /** Returns why nobody can be given these permissions. */

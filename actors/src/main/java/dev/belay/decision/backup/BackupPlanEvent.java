@@ -3,6 +3,7 @@ package dev.belay.decision.backup;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
 import dev.belay.model.JournalEvent;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.Since;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -51,6 +52,10 @@ public sealed interface BackupPlanEvent extends JournalEvent {
             damage = List.copyOf(damage);
         }
     }
+
+    /** A backup was booted in isolation, or that was tried. */
+    record RestoreTested(Instant at, VmName vm, String vmId, RestoreTest test)
+            implements BackupPlanEvent {}
 
     /** A change of a snapshot's status. */
     sealed interface SnapshotEvent extends BackupPlanEvent {

@@ -2,6 +2,7 @@ package dev.belay.decision.backup;
 
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.Since;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -57,6 +58,8 @@ public sealed interface BackupPlanInput {
             damage = List.copyOf(damage);
         }
     }
+
+    record RecordRestoreTest(VmName vm, String vmId, RestoreTest test) implements BackupPlanInput {}
 
     record RecordSnapshot(VmName vm, SnapshotRecord snapshot) implements BackupPlanInput {}
 

@@ -51,6 +51,8 @@ public final class BackupPlanStateMachine {
                     accepted(new BackupPlanEvent.SnapshotSaved(at, vm, snapshot));
             case BackupPlanInput.RecordDamage(var vm, var vmId, var damage) ->
                     accepted(new BackupPlanEvent.BackupDamageChanged(at, vm, vmId, damage));
+            case BackupPlanInput.RecordRestoreTest(var vm, var vmId, var test) ->
+                    accepted(new BackupPlanEvent.RestoreTested(at, vm, vmId, test));
             case BackupPlanInput.RemoveBackup(var vm, var vmId, var name, var directory) ->
                     accepted(new BackupPlanEvent.BackupRemoved(at, vm, vmId, name, directory));
             case BackupPlanInput.RestartSchedule(var vm, var planCreatedAt) ->
@@ -77,6 +79,7 @@ public final class BackupPlanStateMachine {
             case BackupPlanEvent.BackupStored _,
                     BackupPlanEvent.SnapshotEvent _,
                     BackupPlanEvent.BackupDamageChanged _,
+                    BackupPlanEvent.RestoreTested _,
                     BackupPlanEvent.BackupRemoved _ ->
                     state;
             case BackupAttempted(_, var vm, var attempt) ->

@@ -18,6 +18,7 @@ import java.util.Optional;
  * @param everyHours a divisor of 24
  * @param minuteOfDay the time of one of each day's runs, in the retention's time zone
  * @param customVerifyEveryDays empty for the default, which is all that release 0.4.0 can store
+ * @param testEveryDays how often each VM's newest backup is booted, or 0 for never
  */
 public record ScheduledJob(
         String name,
@@ -27,7 +28,8 @@ public record ScheduledJob(
         int minuteOfDay,
         int keepLast,
         CalendarRetention retention,
-        @Since(5) Optional<Integer> customVerifyEveryDays) {
+        @Since(5) Optional<Integer> customVerifyEveryDays,
+        @Since(5) int testEveryDays) {
     public static final int HOURS_PER_DAY = 24;
     public static final int DEFAULT_VERIFY_EVERY_DAYS = 30;
 
@@ -39,7 +41,7 @@ public record ScheduledJob(
             int minuteOfDay,
             int keepLast,
             CalendarRetention retention) {
-        this(name, target, tag, everyHours, minuteOfDay, keepLast, retention, Optional.empty());
+        this(name, target, tag, everyHours, minuteOfDay, keepLast, retention, Optional.empty(), 0);
     }
 
     /** Returns after how many days each backup is verified again, or 0 for never. */

@@ -68,4 +68,23 @@ class ExternalUsersTest {
         assertThat(directory.permissionsOf("all"::equals)).contains(VIEWER);
         assertThat(directory.permissionsOf(_ -> false)).isEmpty();
     }
+
+    @Test
+    void accessToFilesDoesNotSpreadToVmsOfOtherGroups() {
+        var helpDesk = new Permissions(Role.VIEWER, List.of("web*"), true);
+        var groups =
+                List.of(
+                        new LoginProvider.GroupRole("help", helpDesk),
+                        new LoginProvider.GroupRole(
+                                "web", new Permissions(Role.OPERATOR, List.of("web*"))),
+                        new LoginProvider.GroupRole(
+                                "db", new Permissions(Role.OPERATOR, List.of("db"))));
+        var directory =
+                new Directory(
+                        "corp", List.of(), Optional.empty(), "", "", new Secret(""), "uid", groups);
+
+        assertThat(directory.permissionsOf(group -> !group.equals("db")))
+                .contains(new Permissions(Role.OPERATOR, List.of("web*"), true));
+        assertThat(directory.permissionsOf(_ -> true).orElseThrow().mayReadFiles()).isFalse();
+    }
 }

@@ -140,7 +140,8 @@ class BackupJobsTest {
                                 210,
                                 2,
                                 RETENTION,
-                                Optional.of(0)),
+                                Optional.of(0),
+                                0),
                         START);
         assertThat(disabled.nextAttemptAt(VERIFY, START)).isEmpty();
         assertThat(disabled.problem(VERIFY, START)).isEmpty();

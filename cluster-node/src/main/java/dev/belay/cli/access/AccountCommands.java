@@ -48,6 +48,12 @@ public final class AccountCommands {
                         "Restrict access to these VMs (comma-separated). Quote wildcards: 'web*'")
         private List<String> vms = List.of();
 
+        @Option(
+                names = "--files",
+                description =
+                        "Also allow listing and downloading the files in these VMs' backups, which an admin always may")
+        private boolean mayReadFiles;
+
         ObjectNode toRequestBody(String name) {
             return toRequestBody().put("name", name);
         }
@@ -56,7 +62,7 @@ public final class AccountCommands {
             var body = ApiClient.MAPPER.createObjectNode().put("role", role);
             var vmNames = body.putArray("vms");
             vms.forEach(vmNames::add);
-            return body;
+            return mayReadFiles ? body.put("files", true) : body;
         }
     }
 
@@ -202,7 +208,8 @@ public final class AccountCommands {
                                     "vms",
                                     "totp",
                                     "invitedUntil",
-                                    "logins");
+                                    "logins",
+                                    "files");
                             printLoginAddress(session, loginInfo.body());
                         });
             });
@@ -265,7 +272,7 @@ public final class AccountCommands {
         int list() {
             return connection.run(session -> {
                 var response = session.client().get("/tokens");
-                session.printTable(response, "name", "role", "vms", "end", "expired");
+                session.printTable(response, "name", "role", "vms", "end", "expired", "files");
             });
         }
 

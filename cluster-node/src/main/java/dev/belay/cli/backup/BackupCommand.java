@@ -4,10 +4,14 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import java.io.IOException;
+import java.util.Locale;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -16,7 +20,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "backup",
         description = {
-            "Manage backup jobs, their targets and off-site copies.",
+            "Manage backup jobs, their targets, off-site copies and restore tests.",
             "For a single backup or a restore, see belay vm backup and belay vm restore."
         },
         subcommands = {BackupTargetCommand.class, BackupJobCommand.class, OffsiteCommand.class})
@@ -38,13 +42,85 @@ public final class BackupCommand extends ApiCommand {
                                     "There are no targets. To add one: belay backup target set <name> <directory>",
                                     "name",
                                     "directory",
-                                    "repository", "credentials", "protection"));
+                                    "repository",
+                                    "credentials",
+                                    "protection"));
         });
     }
 
     @Command(description = "List the backup jobs, with each VM's latest results.")
     int jobs() {
         return connection.run(BackupJobCommand::list);
+    }
+
+    @Command(
+            description = {
+                "Verify a VM's backup, boot it without a network, and wait for its health check or guest agent.",
+                "The VM keeps running, and the backup is not changed. Exits with status 1 unless the test passes."
+            })
+    int test(
+            @Parameters(paramLabel = "<vm>", description = "VM name") String vm,
+            @Option(
+                            names = "--from",
+                            paramLabel = "<backup>",
+                            description = "A backup or snapshot. Default: the newest backup")
+                    Optional<String> backup) {
+        return connection.run(session -> {
+            var path =
+                    ApiPaths.vm(vm)
+                            + "/restore-tests"
+                            + backup.map(name -> "?from=" + ApiPaths.encode(name)).orElse("");
+            try {
+                var last =
+                        session.followToCompletion(
+                                session.client().openStream("POST", path), "testing");
+                session.println(
+                        session.isJsonOutput()
+                                ? last.toJson()
+                                : "%s passed its restore test. %s."
+                                        .formatted(
+                                                last.result().path("backup").asText(),
+                                                last.result().path("detail").asText()));
+            } catch (IOException e) {
+                throw new CliException(
+                        "Lost the connection, which canceled the test: " + e.getMessage(),
+                        "Try again.");
+            }
+        });
+    }
+
+    @Command(description = "List a VM's latest restore tests, newest first.")
+    int tests(@Parameters(paramLabel = "<vm>", description = "VM name") String vm) {
+        return connection.run(session -> {
+            var response = session.client().get(ApiPaths.vm(vm) + "/restore-tests");
+            var rows = ApiClient.MAPPER.createArrayNode();
+            response.body()
+                    .forEach(test ->
+                            rows.add(
+                                    test.<ObjectNode>deepCopy()
+                                            .put(
+                                                    "at",
+                                                    test.path("at")
+                                                            .asText()
+                                                            .replaceFirst("\\.\\d+", ""))
+                                            .put("outcome", describeOutcome(test))));
+            session.print(
+                    response,
+                    () ->
+                            printTable(
+                                    session,
+                                    rows,
+                                    "No backup was tested yet. To test one: belay backup test "
+                                            + vm,
+                                    "at",
+                                    "backup",
+                                    "outcome",
+                                    "detail"));
+        });
+    }
+
+    static String describeOutcome(JsonNode test) {
+        return test.path("outcome").asText().toLowerCase(Locale.ROOT).replace('_', ' ');
     }
 
     @Command(description = "List the backups of all VMs, including deleted ones.")

@@ -131,9 +131,23 @@ final class BackupJobCommand {
                                             .filter(_ -> vm.path("savedRemoved").asBoolean()),
                                     remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
                                     remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
+                                    Optional.of(vm.path("tested"))
+                                            .filter(test ->
+                                                    test.isObject()
+                                                            && !test.path("outcome")
+                                                                    .asText()
+                                                                    .equals("PASSED"))
+                                            .map(test ->
+                                                    "RESTORE TEST: %s. %s"
+                                                            .formatted(
+                                                                    BackupCommand.describeOutcome(
+                                                                            test),
+                                                                    test.path("detail").asText())),
                                     remark(vm, "copied", "Off-site copy: ")
                                             .filter(_ ->
-                                                    vm.at("/copied/pruningFailed").asBoolean() || !vm.at("/copied/deletionRefused").asBoolean(true)))
+                                                    vm.at("/copied/pruningFailed").asBoolean()
+                                                            || !vm.at("/copied/deletionRefused")
+                                                                    .asBoolean(true)))
                             .flatMap(Optional::stream)
                             .reduce((first, second) -> first + "; " + second)
                             .or(() -> remark(vm, "saved", "OK. "));
@@ -142,6 +156,11 @@ final class BackupJobCommand {
                     .put("saved", time(vm.at("/saved/began")))
                     .put("off-site", time(vm.at("/copied/ended")))
                     .put("due-checked", time(vm.at("/verified/ended")))
+                    .put(
+                            "test-passed",
+                            vm.at("/tested/outcome").asText().equals("PASSED")
+                                    ? time(vm.at("/tested/at"))
+                                    : "-")
                     .put("next", time(vm.path("next")))
                     .put("note", note.orElse(vm.hasNonNull("next") ? "-" : "It has never run"));
         }
@@ -153,6 +172,7 @@ final class BackupJobCommand {
                 "saved",
                 "off-site",
                 "due-checked",
+                "test-passed",
                 "next",
                 "note");
         session.println("");
@@ -169,7 +189,7 @@ final class BackupJobCommand {
     private static String describe(JsonNode job) {
         int hours = job.path("everyHours").asInt();
         int verifyEveryDays = job.path("verifyEveryDays").asInt();
-        return "%s: %s to %s, %s %s (%s). Keeps the last %s, and %s daily, %s weekly and %s monthly. %s"
+        return "%s: %s to %s, %s %s (%s). Keeps the last %s, and %s daily, %s weekly and %s monthly. %s%s"
                 .formatted(
                         job.path("name").asText(),
                         job.hasNonNull("tag")
@@ -185,7 +205,11 @@ final class BackupJobCommand {
                         job.path("keepMonthly"),
                         verifyEveryDays > 0
                                 ? "Verifies each backup every %d day(s).".formatted(verifyEveryDays)
-                                : "Never verifies its backups.");
+                                : "Never verifies its backups.",
+                        job.path("testEveryDays").asInt() > 0
+                                ? " Tests a restore every %s day(s)."
+                                        .formatted(job.path("testEveryDays"))
+                                : "");
     }
 
     private static String path(String name) {

@@ -74,6 +74,13 @@ final class BackupJobOptions {
                     "Verify each backup against its checksums after this many days. Default: 30")
     private Optional<String> verifyEvery = Optional.empty();
 
+    @Option(
+            names = "--test-every",
+            paramLabel = "<interval>",
+            description =
+                    "Boot each VM's newest backup in isolation: day, week, month, a number of days, or never. Default: never")
+    private Optional<String> testEvery = Optional.empty();
+
     ObjectNode toJson() {
         if (all == tag.filter(text -> !text.isBlank()).isPresent()) {
             throw new ParameterException(
@@ -91,17 +98,28 @@ final class BackupJobOptions {
         keepDaily.ifPresent(count -> body.put("keepDaily", count));
         keepWeekly.ifPresent(count -> body.put("keepWeekly", count));
         keepMonthly.ifPresent(count -> body.put("keepMonthly", count));
-        verifyEvery.ifPresent(text -> body.put("verifyEveryDays", parseDays(text)));
+        verifyEvery.ifPresent(
+                text -> body.put("verifyEveryDays", parseDays("--verify-every", text)));
+        testEvery.ifPresent(text -> body.put("testEveryDays", parseDays("--test-every", text)));
         return body;
     }
 
-    private int parseDays(String text) {
-        if (!text.matches("never|[0-9]{1,6}d?")) {
-            throw new ParameterException(
-                    command.commandLine(),
-                    "--verify-every must be a number of days or never, not '%s'".formatted(text));
-        }
-        return text.equals("never") ? 0 : Integer.parseInt(text.replace("d", ""));
+    private int parseDays(String option, String text) {
+        return switch (text) {
+            case "never" -> 0;
+            case "day" -> 1;
+            case "week" -> 7;
+            case "month" -> 30;
+            default -> {
+                if (!text.matches("[0-9]{1,6}d?")) {
+                    throw new ParameterException(
+                            command.commandLine(),
+                            "%s must be day, week, month, a number of days or never, not '%s'"
+                                    .formatted(option, text));
+                }
+                yield Integer.parseInt(text.replace("d", ""));
+            }
+        };
     }
 
     private int everyHours() {

@@ -323,12 +323,24 @@ public final class ApiClient implements AutoCloseable {
 
     private static BufferedReader openStream(HttpResponse<InputStream> response)
             throws IOException {
+        return new BufferedReader(new InputStreamReader(requireOpen(response).body(), UTF_8));
+    }
+
+    private static HttpResponse<InputStream> requireOpen(HttpResponse<InputStream> response)
+            throws IOException {
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
                 throwIfError(response.statusCode(), body.readAllBytes());
             }
         }
-        return new BufferedReader(new InputStreamReader(response.body(), UTF_8));
+        return response;
+    }
+
+    /** Opens a response of any size. The caller must close its body. */
+    public HttpResponse<InputStream> download(String path)
+            throws IOException, InterruptedException {
+        return requireOpen(
+                send("GET", path, Optional.empty(), NO_TIMEOUT, BodyHandlers.ofInputStream()));
     }
 
     /** Starts a background task on the cluster. The response describes the task. */

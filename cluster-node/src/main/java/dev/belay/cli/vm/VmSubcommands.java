@@ -19,6 +19,7 @@ public final class VmSubcommands {
                     VmDisksCommand.class,
                     VmBackupCommand.class,
                     VmBackupsCommand.class,
+                    VmFilesCommand.class,
                     VmRestoreCommand.class,
                     SnapshotCommands.TakeSnapshot.class,
                     SnapshotCommands.ListOrRemoveSnapshots.class,

@@ -54,7 +54,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
             List<String> vms,
             Optional<Instant> invitedUntil,
             List<LoginView> logins,
-            boolean totp) {
+            boolean totp,
+            boolean files) {
         private static UserView of(Accounts.User user, SecondFactors factors, Instant now) {
             return new UserView(
                     user.name(),
@@ -65,7 +66,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                             .filter(login -> login.expiresAt().isAfter(now))
                             .map(login -> new LoginView(login.name(), login.expiresAt()))
                             .toList(),
-                    user.passwordHash().isPresent() && factors.find(user.name()).isPresent());
+                    user.passwordHash().isPresent() && factors.find(user.name()).isPresent(),
+                    user.permissions().mayReadFiles());
         }
     }
 
@@ -81,14 +83,16 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
             Role role,
             List<String> vms,
             @WireName("end") Instant expiresAt,
-            boolean expired) {
+            boolean expired,
+            boolean files) {
         private static TokenView of(Accounts.Token token) {
             return new TokenView(
                     token.credential().name(),
                     token.permissions().role(),
                     token.permissions().vms(),
                     token.credential().expiresAt(),
-                    !token.credential().expiresAt().isAfter(Instant.now()));
+                    !token.credential().expiresAt().isAfter(Instant.now()),
+                    token.permissions().mayReadFiles());
         }
     }
 
@@ -311,7 +315,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                             }
                             return Optional.of(glob);
                         });
-        return new Permissions(role.orElse(Role.VIEWER), vms);
+        return new Permissions(role.orElse(Role.VIEWER), vms, fields.flag("files", false));
     }
 
     private String fingerprintSuffix() {

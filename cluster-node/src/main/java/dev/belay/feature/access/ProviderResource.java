@@ -47,7 +47,7 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
             String groupsClaim,
             List<GroupView> groups) {}
 
-    public record GroupView(String group, Role role, List<String> vms) {}
+    public record GroupView(String group, Role role, List<String> vms, boolean files) {}
 
     /** What one server has answered. */
     public record TestResult(String server, boolean works, String result, List<String> groups) {}
@@ -67,7 +67,8 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                                 new GroupView(
                                         entry.group(),
                                         entry.permissions().role(),
-                                        entry.permissions().vms()))
+                                        entry.permissions().vms(),
+                                        entry.permissions().files()))
                         .toList();
         return switch (provider) {
             case Directory ldap ->

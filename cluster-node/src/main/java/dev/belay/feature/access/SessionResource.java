@@ -92,7 +92,8 @@ public final class SessionResource implements Resource {
             @WireName("loginAt") Optional<String> loginUrl,
             Optional<String> certificate,
             boolean totp,
-            boolean totpRequired) {}
+            boolean totpRequired,
+            boolean files) {}
 
     private SessionView view(Caller caller) {
         var factors = api.state(Singletons.SECOND_FACTORS);
@@ -106,7 +107,8 @@ public final class SessionResource implements Resource {
                 endpoint.remoteAccess()
                         .map(remoteAccess -> remoteAccess.certificate().fingerprint().toString()),
                 caller.isLocalUser() && factors.find(caller.name()).isPresent(),
-                factors.required());
+                factors.required(),
+                caller.permissions().mayReadFiles());
     }
 
     /**

@@ -80,6 +80,12 @@ public final class BackupFeature {
                 .addConcernSource(() ->
                         node.reader().isCaughtUp() ? damageConcerns(history.owners()) : List.of());
         node.statusSources().addConcernSource(() -> jobConcerns(node));
+        node.statusSources()
+                .addConcernSource(() ->
+                        node.reader().isCaughtUp()
+                                ? RestoreTestScheduler.concerns(
+                                        node.reader(), history, Instant.now())
+                                : List.of());
         return new Feature(
                 api -> resources(api, backupStarter, history, snapshotRecorder),
                 new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll)
@@ -90,6 +96,7 @@ public final class BackupFeature {
                                 () -> jobRunners.forEach(TargetRunners::poll))
                         .onClose(() -> jobRunners.forEach(TargetRunners::close)),
                 damageScanner.task(),
+                new RestoreTestScheduler(node).task(),
                 new BackupReconciler(node, snapshotRecorder).task());
     }
 
@@ -175,6 +182,8 @@ public final class BackupFeature {
                 new BackupInventoryResource(api, catalog, history.owners()),
                 new BackupPinResource(new BackupPins(api)),
                 snapshotResource,
+                new RestoreTestResource(api, snapshotResource),
+                new BackupFilesResource(api, snapshotResource),
                 new RestoreResource(api, snapshotResource, history));
     }
 }

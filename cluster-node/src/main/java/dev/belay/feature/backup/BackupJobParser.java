@@ -56,7 +56,9 @@ final class BackupJobParser {
         }
         boolean isAppendOnly = fields.flag("appendOnly", false);
         if (isAppendOnly && repository.filter(text -> !text.startsWith("/")).isEmpty()) {
-            fields.addError("appendOnly", "needs a repository on another machine, like rest:https://vault.example.com:8000/belay/");
+            fields.addError(
+                    "appendOnly",
+                    "needs a repository (--repository) on another machine, like rest:https://vault.example.com:8000/belay/");
         }
         return new NamedTarget(
                 name,
@@ -67,7 +69,8 @@ final class BackupJobParser {
                                 requiredPath(
                                         fields,
                                         "credentials",
-                                        "the absolute path of a file on the servers, like /etc/belay/offsite.env"), isAppendOnly)));
+                                        "the absolute path of a file on the servers, like /etc/belay/offsite.env"),
+                                isAppendOnly)));
     }
 
     private static String requiredPath(FieldReader fields, String field, String expected) {
@@ -135,7 +138,8 @@ final class BackupJobParser {
                                         0,
                                         365,
                                         Optional.of(ScheduledJob.DEFAULT_VERIFY_EVERY_DAYS)))
-                        .filter(days -> days != ScheduledJob.DEFAULT_VERIFY_EVERY_DAYS));
+                        .filter(days -> days != ScheduledJob.DEFAULT_VERIFY_EVERY_DAYS),
+                fields.number("testEveryDays", 0, 365, Optional.of(0)));
     }
 
     private static boolean isTimeZone(String text) {

@@ -7,6 +7,7 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.Attempts;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
+import dev.belay.decision.backup.BootCheck;
 import dev.belay.decision.backup.JobGap;
 import dev.belay.decision.backup.JobResults;
 import dev.belay.decision.backup.NamedTarget;
@@ -23,6 +24,7 @@ import dev.belay.http.Resource;
 import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.VmName;
 import dev.belay.spec.BackupSettings;
 import dev.belay.spec.ChangePreview;
@@ -54,7 +56,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
             int keepMonthly,
             List<VmResultView> vms,
             int verifyEveryDays,
-            List<String> warnings) {}
+            List<String> warnings,
+            int testEveryDays) {}
 
     /**
      * One VM's results in a job.
@@ -64,6 +67,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
      * @param verified when the backups that were due were last verified
      * @param damaged how many of the VM's backups and snapshots are known to be damaged
      * @param savedRemoved whether the latest backup is no longer on record
+     * @param tested an unresolved failure of a restore test, or else the latest pass
      */
     public record VmResultView(
             VmName vm,
@@ -75,7 +79,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
             Optional<BackupAttempt> verified,
             Optional<BackupAttempt> verifyFailed,
             int damaged,
-            boolean savedRemoved) {}
+            boolean savedRemoved,
+            Optional<RestoreTest> tested) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -186,9 +191,23 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                         .map(vm ->
                                 "The backup job %s skips %s until it has started from its restored disks."
                                         .formatted(job.name(), vm.name()));
-        return Stream.concat(
-                        Stream.concat(gaps, unstarted),
+        var untestable =
+                vms.stream()
+                        .filter(vm ->
+                                job.testEveryDays() > 0
+                                        && job.selects(vm.spec())
+                                        && caller.canAccess(vm.name())
+                                        && BootCheck.of(vm.spec()).isEmpty())
+                        .map(vm ->
+                                "The backup job %s cannot test %s. %s."
+                                        .formatted(
+                                                job.name(), vm.name(), BootCheck.NOTHING_TO_CHECK));
+        return Stream.of(
+                        gaps,
+                        unstarted,
+                        untestable,
                         concerns.map(concern -> concern.title() + ". " + concern.explanation()))
+                .flatMap(Function.identity())
                 .toList();
     }
 
@@ -283,7 +302,8 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                 retention.months(),
                 vms,
                 job.verifyEveryDays(),
-                warnings(job, state, caller));
+                warnings(job, state, caller),
+                job.testEveryDays());
     }
 
     private VmResultView resultView(JobResults results, NamedTarget target, VmState.Present vm) {
@@ -316,6 +336,9 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                 verifications.flatMap(Attempts::lastSuccess),
                 verifications.flatMap(Attempts::lastFailure),
                 history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0),
-                history.owners().isRemoved(vm.name(), backups.flatMap(Attempts::lastSuccess)));
+                history.owners().isRemoved(vm.name(), backups.flatMap(Attempts::lastSuccess)),
+                history.currentRestoreTests(vm)
+                        .ofSeries(results.job().options().series())
+                        .status());
     }
 }

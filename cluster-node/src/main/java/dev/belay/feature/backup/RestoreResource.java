@@ -233,6 +233,11 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private Source<ProgressLine, ?> verifyAndApply(
             BackupOwner owner, String backupName, RestoreAction action) {
         var backup = snapshotResource.catalog().find(owner, backupName);
+        requireUsable(owner, backup);
+        return verifyAndApply(backup.servers().getFirst(), backup.directory(), action);
+    }
+
+    static void requireUsable(BackupOwner owner, BackupCatalog.BackupView backup) {
         if (backup.problem().isPresent()) {
             throw SnapshotResource.conflict(
                     "'%s' %s: %s"
@@ -242,7 +247,6 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                                     ReplyAwaiter.asSentence(backup.problem().get())),
                     "Choose another one: belay vm backups " + owner.vm());
         }
-        return verifyAndApply(backup.servers().getFirst(), backup.directory(), action);
     }
 
     private Source<ProgressLine, ?> verifyAndApply(

@@ -8,6 +8,7 @@ import dev.belay.cluster.lease.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.backup.RestoreTests;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.HealthSummary;
@@ -71,13 +72,15 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
      * @param logSize empty on a node that does not vote
      * @param latestLoad the latest resource usage of each VM; the empty key stands for the server
      *     itself
+     * @param restoreTests this node's record of each VM's restore tests
      */
     public record LocalMetrics(
             Supplier<List<LockstepStatistics>> lockstepStatistics,
             Supplier<Optional<DurationHistogram.Snapshot>> leaseRenewals,
             Supplier<DurationHistogram.Snapshot> journalAppends,
             Supplier<Optional<LogSize>> logSize,
-            Supplier<Map<Optional<VmName>, LoadSample>> latestLoad) {}
+            Supplier<Map<Optional<VmName>, LoadSample>> latestLoad,
+            Function<Present, RestoreTests> restoreTests) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -115,6 +118,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
             var conditions = cluster.vmConditions();
             metrics.addAll(vmMetrics(cluster, conditions));
             metrics.addAll(serverMetrics(cluster));
+            metrics.addAll(restoreTestMetrics(cluster));
             metrics.add(openProblemsGauge(HealthSummary.of(cluster, conditions)));
         }
         return Responses.text(format(metrics));
@@ -422,6 +426,33 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                                                 duration.toMillis() / 1000.0,
                                                                 "vm",
                                                                 vmName(entry))))));
+    }
+
+    private List<MetricSnapshot> restoreTestMetrics(ObservedCluster cluster) {
+        var failed = new ArrayList<GaugeDataPointSnapshot>();
+        var passedAt = new ArrayList<GaugeDataPointSnapshot>();
+        for (var vm : cluster.vms()) {
+            var tests = localMetrics.restoreTests().apply(vm);
+            if (tests.failure().or(tests::lastPassed).isPresent()) {
+                failed.add(dataPoint(tests.failure().isPresent() ? 1 : 0, "vm", vmName(vm)));
+            }
+            tests.lastPassed()
+                    .ifPresent(test ->
+                            passedAt.add(
+                                    dataPoint(
+                                            (double) test.at().getEpochSecond(),
+                                            "vm",
+                                            vmName(vm))));
+        }
+        return List.of(
+                gauge(
+                        "belay_vm_restore_test_failed",
+                        "Whether a backup of a VM failed its restore test, and neither it nor the newest of its series has passed since.",
+                        failed.stream()),
+                gauge(
+                        "belay_vm_restore_test_passed_timestamp_seconds",
+                        "When a backup of a VM last passed a restore test.",
+                        passedAt.stream()));
     }
 
     private static String vmName(Present state) {

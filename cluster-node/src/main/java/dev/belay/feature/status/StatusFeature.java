@@ -45,7 +45,8 @@ public final class StatusFeature {
                         () ->
                                 node.inspector()
                                         .map(inspector -> inspector.loadHistory().latestSamples())
-                                        .orElse(Map.of()));
+                                        .orElse(Map.of()),
+                        node.model().backupHistory()::currentRestoreTests);
         return new Feature(
                 api -> resources(api, feed, localMetrics),
                 node.inspector().stream()

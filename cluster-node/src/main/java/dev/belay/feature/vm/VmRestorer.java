@@ -11,6 +11,7 @@ import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -220,6 +221,25 @@ public final class VmRestorer {
                                                         .map(_ -> UUID.randomUUID().toString())));
         var resolved = DeviceIdentity.resolveForRevert(mergedSpec, currentSpec, savedSpec);
         return HardwareResolver.requireValidDevices(resolved, resolved);
+    }
+
+    /** Returns the VM as a restore would boot it, with the disks of a backup. */
+    public static VmSpec specForTest(VmSpec currentSpec, ObjectNode savedSpec) {
+        var launchedByBelay =
+                currentSpec.adopted().isEmpty()
+                        ? currentSpec
+                        : currentSpec.withAdopted(Optional.empty()).withScreen(Optional.of(true));
+        // Otherwise the firmware would boot an ISO in place of a broken disk.
+        var cdroms =
+                currentSpec.cdroms().stream()
+                        .map(drive ->
+                                currentSpec.bootOrder().indexOf(drive.name()) == 0
+                                        ? drive
+                                        : new CdromSpec(drive.name(), Optional.empty()))
+                        .toList();
+        return revertedSpec(
+                launchedByBelay.withBootOnce(Optional.empty()).withCdroms(cdroms),
+                SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
     }
 
     private static List<String> diskNames(VmSpec spec) {

@@ -2,11 +2,10 @@ package dev.belay.qemu.lockstep;
 
 import dev.belay.decision.vm.placement.LockstepMemory;
 import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.host.HostMemory;
 import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.replica.Replica;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,20 +30,12 @@ public final class PageDeltas {
                     "its QEMU was started by an earlier release, or has failed the self-test for page deltas");
         }
         // The cache is reserved, but a server that is full grants no larger reservation.
-        return availableBytes() < 2 * wantedBytes(replica)
+        return HostMemory.availableBytes() < 2 * wantedBytes(replica)
                 ? Optional.of("its server has too little free memory for page deltas")
                 : Optional.empty();
     }
 
     private static long wantedBytes(Replica replica) {
         return LockstepMemory.deltaCacheMiB(replica.spec()) * QemuImg.MIB;
-    }
-
-    private static long availableBytes() throws IOException {
-        try (var lines = Files.lines(Path.of("/proc/meminfo"))) {
-            return lines.filter(line -> line.startsWith("MemAvailable:"))
-                    .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) << 10)
-                    .sum();
-        }
     }
 }

@@ -44,7 +44,7 @@ public final class CloudInitSeedIso {
         }
     }
 
-    static byte[] build(VmSpec spec) {
+    public static byte[] build(VmSpec spec) {
         var vm = spec.name();
         var cloudInit = spec.cloudInit().orElseThrow();
         var network = spec.cloudNetwork();

@@ -30,6 +30,7 @@ public final class GuestPriority {
     private static final int BOOSTED_NICE = -10;
 
     private static final int DEFAULT_NICE = 0;
+    private static final int BACKGROUND_NICE = 10;
 
     private static final int PRIO_PGRP = 1;
     private static final MethodHandle SETPRIORITY =
@@ -51,6 +52,11 @@ public final class GuestPriority {
     /** Boosts a process that leads its own session. */
     public static void boost(long pid) {
         setNice(pid, BOOSTED_NICE);
+    }
+
+    /** Lets every VM go before a process that leads its own session. */
+    public static void lower(long pid) {
+        setNice(pid, BACKGROUND_NICE);
     }
 
     public static void reset(Replica replica) {

@@ -408,6 +408,21 @@ public final class QemuCommand {
                         "-netdev",
                         "tap,id=hn%s,vhost=%s,ifname=%s,script=,downscript="
                                 .formatted(index, vhost ? "on" : "off", tap)));
+        addNicDevice(spec, index, args);
+    }
+
+    /** Adds a NIC that ends in a Unix socket, on which each frame follows its length. */
+    public static void addIsolatedNic(VmSpec spec, int index, Path socket, List<String> args) {
+        args.addAll(
+                List.of(
+                        "-netdev",
+                        "stream,id=hn%d,server=on,addr.type=unix,addr.path=%s"
+                                .formatted(index, escapeOption(socket.toString()))));
+        addNicDevice(spec, index, args);
+    }
+
+    private static void addNicDevice(VmSpec spec, int index, List<String> args) {
+        boolean vhost = spec.nics().get(index).vhost();
         args.addAll(
                 List.of(
                         "-device",
@@ -495,6 +510,11 @@ public final class QemuCommand {
      * because the VM may be able to continue on another server that can access the disk.
      */
     public static List<String> diskDeviceArgs(VmSpec spec, int index) {
+        return diskDeviceArgs(spec, index, passesReadErrorsToGuest(spec, index));
+    }
+
+    /** Like {@link #diskDeviceArgs(VmSpec, int)}, but the caller decides about read errors. */
+    public static List<String> diskDeviceArgs(VmSpec spec, int index, boolean passesReadErrors) {
         if (spec.disks().get(index).isFirmwareStorage()) {
             // This disk holds UEFI variables or TPM state, so the guest must not see it as a disk.
             return List.of();
@@ -513,7 +533,7 @@ public final class QemuCommand {
                                 ? ",bus=ahci0." + device.slotIn(spec)
                                 : ",addr=" + pciAddress(FIRST_DISK_SLOT + device.slotIn(spec)))
                         + ",werror=stop,rerror="
-                        + (passesReadErrorsToGuest(spec, index) ? "report" : "stop")
+                        + (passesReadErrors ? "report" : "stop")
                         + BootIndexes.option(spec, device));
     }
 

@@ -10,6 +10,7 @@ import dev.belay.qemu.host.LockstepRepair;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.AccessGrants;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.storage.DiskStorage;
 import java.io.IOException;
@@ -85,24 +86,29 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         qemuGrants().set(STARTUP_GROUP, List.of());
     }
 
-    private List<AccessGrant> startupGrants() {
-        var readablePaths =
+    /** Returns the grants for the files that QEMU reads while it starts. */
+    public static List<AccessGrant> bootFileGrants(
+            QemuSettings settings, VmSpec spec, ReplicaFiles files) {
+        var paths =
                 new ArrayList<>(
                         List.of(
-                                replica.files().cloudInitIso().toString(),
+                                files.cloudInitIso().toString(),
                                 settings.lseekPreloadLibrary().toString()));
-        for (var repair : LockstepRepair.values()) {
-            readablePaths.add(repair.library(settings).toString());
-        }
-        spec().kernelBoot()
-                .ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
-        spec().cdroms().forEach(drive -> drive.image().ifPresent(readablePaths::add));
+        spec.kernelBoot().ifPresent(boot -> paths.addAll(List.of(boot.kernel(), boot.initrd())));
+        spec.cdroms().forEach(drive -> drive.image().ifPresent(paths::add));
         settings.uefiFiles()
-                .firmwareImage(spec().firmware())
+                .firmwareImage(spec.firmware())
                 .map(Path::toString)
-                .ifPresent(readablePaths::add);
+                .ifPresent(paths::add);
+        return paths.stream().map(AccessGrant::read).toList();
+    }
+
+    private List<AccessGrant> startupGrants() {
         return Stream.of(
-                        readablePaths.stream().map(AccessGrant::read),
+                        bootFileGrants(settings, spec(), replica.files()).stream(),
+                        Stream.of(LockstepRepair.values())
+                                .map(repair ->
+                                        AccessGrant.read(repair.library(settings).toString())),
                         Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net")
                                 .map(AccessGrant::write),
                         spec().tpmDiskIndex().stream()

@@ -7,6 +7,7 @@ import dev.belay.qemu.disk.TpmSlots;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.libvirt.DomainDefinition;
 import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -49,7 +50,11 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
      *     socket
      */
     public void prepare(boolean confined) throws IOException {
-        var files = replica.files();
+        prepare(replica.files(), confined);
+    }
+
+    /** Like {@link #prepare(boolean)}, for a guest that is no replica. */
+    public static void prepare(ReplicaFiles files, boolean confined) throws IOException {
         Files.deleteIfExists(files.tpmSocket());
         var parentDir = files.tpmDirectory().resolve("..").normalize();
         Directories.delete(parentDir);
@@ -66,10 +71,12 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
 
     /** Restores the state that {@link TpmSaver} saved, before the VM boots. */
     public void restoreState() throws IOException {
-        var savedState = readSavedState();
-        if (savedState.isPresent()) {
-            Files.write(replica.files().tpmStateFile(), savedState.get());
-            setMode(replica.files().tpmStateFile(), "rw-r--r--");
+        writeState(replica.files(), readSavedState());
+    }
+
+    public static void writeState(ReplicaFiles files, Optional<byte[]> state) throws IOException {
+        if (state.isPresent()) {
+            setMode(Files.write(files.tpmStateFile(), state.get()), "rw-r--r--");
         }
     }
 

@@ -13,13 +13,15 @@ import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.model.FileRequest;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.VerificationRequest;
 import dev.belay.server.ServerQueryHandler;
 
 /**
  * Registers the Kryo types for VM snapshots, reverts and backup locks. The class IDs 800 to 849 are
  * shared with {@link DecisionTypes}. The IDs 1110 to 1129 are for damage, verification, renames and
- * gaps in jobs.
+ * gaps in jobs, and 1220 to 1229 for restore tests and single files.
  *
  * <p>A persisted type is stored in the journal under its registered name. A nested type occurs only
  * inside other objects. The argument of {@code since} is the cluster version that introduced the
@@ -81,6 +83,16 @@ final class BackupTypes {
                 since(5));
         registry.persisted(
                 1125, "cluster.BackupsPaused/1", BackupJobs.BackupsPaused.class, since(5));
+        registry.nested(1220, RestoreTest.class, since(5));
+        registry.nested(1221, RestoreTest.Outcome.class, since(5));
+        registry.persisted(
+                1222, "cluster.RestoreTested/1", BackupPlanEvent.RestoreTested.class, since(5));
+        registry.nested(1223, BackupPlanInput.RecordRestoreTest.class, since(5));
+        registry.message(1224, "node.TestBackup", ServerQueryHandler.TestBackup.class, since(5));
+        registry.nested(1225, FileRequest.class, since(5));
+        registry.nested(1226, FileRequest.Action.class, since(5));
+        registry.message(
+                1227, "node.ReadBackupFiles", ServerQueryHandler.ReadBackupFiles.class, since(5));
         registry.nested(1126, BackupJobs.ResumeBackups.class, since(5));
         registry.persisted(
                 1127, "cluster.BackupsResumed/1", BackupJobs.BackupsResumed.class, since(5));

@@ -23,6 +23,7 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.CalendarRetention;
 import dev.belay.model.Epoch;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -110,7 +111,15 @@ final class CheckpointSamples {
                                         "1", "id", "pre", AT, ALPHA, "/backup/web-1", "")),
                         List.of(
                                 new BackupDamage(
-                                        ALPHA, 2, 1, "/backup/web-1", "data.qcow2 is missing"))),
+                                        ALPHA, 2, 1, "/backup/web-1", "data.qcow2 is missing")),
+                        List.of(
+                                new RestoreTest(
+                                        AT,
+                                        "web-1",
+                                        true,
+                                        RestoreTest.Outcome.PASSED,
+                                        "answered",
+                                        "manual"))),
                 new SavedModel.SavedBackup(3, "web-1", List.of("data"), Optional.of(AT)),
                 new SavedModel.SavedOwnedVm(
                         3,

@@ -215,7 +215,8 @@ class ReleasedTextsTest {
                         0,
                         1,
                         new CalendarRetention(1, 2, 3, "UTC"),
-                        Optional.of(7));
+                        Optional.of(7),
+                        0);
         var scheduled = new BackupJobs.BackupJobScheduled(NOW, job);
         var verified =
                 new BackupJobs.BackupJobAttempted(
@@ -234,8 +235,8 @@ class ReleasedTextsTest {
                                 HexFormat.of().formatHex(CODEC.toBytes(scheduled)),
                                 HexFormat.of().formatHex(CODEC.toBytes(verified))))
                 .containsExactly(
-                        "0180d9dbd9060001300200010161010206040103555443010001016201020e",
-                        "0180d9dbd9060001010180d9dbd906000180d9dbd906000103022f62010000010161000201010377656201");
+                        "0180d9dbd9060001300200010161010206040103555443010001016201020e00",
+                        "0180d9dbd9060001010180d9dbd906000180d9dbd906000103022f620100000100010161000201010377656201");
         assertThat(roundTrip(scheduled)).isEqualTo(scheduled);
         assertThat(roundTrip(verified)).isEqualTo(verified);
     }

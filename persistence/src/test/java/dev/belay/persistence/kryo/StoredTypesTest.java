@@ -82,6 +82,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.OffsiteRepository;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.RestoreTest;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -586,6 +587,19 @@ class StoredTypesTest {
                         List.of(
                                 new BackupDamage(
                                         ALPHA, 2, 1, "/backup/web-1", "root.qcow2 is missing"))));
+        samples.put(
+                "cluster.RestoreTested/1",
+                new BackupPlanEvent.RestoreTested(
+                        TIMESTAMP,
+                        vm,
+                        "id",
+                        new RestoreTest(
+                                TIMESTAMP,
+                                "web-1",
+                                true,
+                                RestoreTest.Outcome.FAILED,
+                                "no answer",
+                                "manual")));
         samples.putAll(clusterFeatureSamples());
         samples.put("cluster.BackupLocked/1", lock);
         samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(TIMESTAMP, "1"));
