@@ -41,24 +41,37 @@ final class RestoreBench implements Callable<Integer> {
     @Option(names = "--runs", description = "Number of restores to measure. Default: 1")
     private int runs = 1;
 
+    @Option(
+            names = "--files",
+            description =
+                    "Instead, compare the first listing of belay vm files with that from a backup of 2 GiB")
+    private boolean listsFiles;
+
+    @Option(
+            names = "--proofs",
+            description =
+                    "Instead, measure restore tests, freezes, large directories and downloads on a small guest")
+    private boolean measuresProofs;
+
     @Override
     public Integer call() throws IOException {
         try (var lab = Lab.up(LabOptions.of("restorebench", 2, 1).boundToThisProcess())) {
+            if (measuresProofs) {
+                new BackupProofBench(lab).run();
+                return 0;
+            }
             var diskCopyDirectory = lab.disksDirectory(lab.servers().getFirst()).resolve("legs");
             var backupRoot = Files.createDirectories(lab.sharedDirectory().resolve("backups"));
             // Take the second server out of service, because mirroring to it would compete for the
             // same physical disk.
             runBelay(lab, "server", "maintenance", lab.servers().getLast());
-            var specFile =
-                    Files.writeString(
-                            lab.sharedDirectory().resolve("source.yaml"),
-                            "{name: source, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: %d}]}"
-                                    .formatted(gib * 1024));
-            runBelay(lab, "vm", "create", "-f", specFile.toString(), "--wait");
-            runBelay(lab, "vm", "stop", "source", "--kill", "--wait");
-            var disk = diskCopyDirectory.resolve("source/root.raw");
+            if (listsFiles) {
+                new FileListingBench(lab, gib, runs).run();
+                return 0;
+            }
+            var disk = createStoppedVm(lab, "source", gib);
             System.err.println("backing up 1 GiB of data");
-            writeHalfCompressibleGib(disk);
+            writeHalfCompressible(disk, 1);
             Runnable runBackup =
                     () -> runBelay(lab, "vm", "backup", "source", "--to", backupRoot.toString());
             double fullSeconds = ImportBench.measureSeconds(runBackup);
@@ -147,20 +160,32 @@ final class RestoreBench implements Callable<Integer> {
         mapper.writeValue(file, manifest);
     }
 
-    private static void writeHalfCompressibleGib(Path disk) throws IOException {
+    /** Returns the file of its disk. */
+    static Path createStoppedVm(Lab lab, String name, int gib) throws IOException {
+        var specFile =
+                Files.writeString(
+                        lab.sharedDirectory().resolve(name + ".yaml"),
+                        "{name: %s, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: %d}]}"
+                                .formatted(name, gib * 1024));
+        runBelay(lab, "vm", "create", "-f", specFile.toString(), "--wait");
+        runBelay(lab, "vm", "stop", name, "--kill", "--wait");
+        return lab.disksDirectory(lab.servers().getFirst()).resolve("legs/" + name + "/root.raw");
+    }
+
+    static void writeHalfCompressible(Path disk, int gib) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);
         for (int pageOffset = 0; pageOffset < block.length; pageOffset += PAGE_BYTES) {
             Arrays.fill(block, pageOffset, pageOffset + PAGE_BYTES / 2, (byte) 'x');
         }
         try (var out = new RandomAccessFile(disk.toFile(), "rw")) {
-            for (int k = 0; k < 16; k++) {
+            for (int k = 0; k < 16 * gib; k++) {
                 out.write(block);
             }
         }
     }
 
-    private static void evictFromPageCache(Path file) {
+    static void evictFromPageCache(Path file) {
         runCommand(List.of("dd", "if=" + file, "iflag=nocache", "count=0"));
     }
 
@@ -176,7 +201,7 @@ final class RestoreBench implements Callable<Integer> {
         runCommand(command);
     }
 
-    private static void runCommand(List<String> command) {
+    static void runCommand(List<String> command) {
         var result = Tool.run(TIMEOUT, command);
         if (!result.isSuccess()) {
             throw new LabException(String.join(" ", command) + " failed: " + result.errorMessage());

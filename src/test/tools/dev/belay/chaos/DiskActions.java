@@ -42,6 +42,26 @@ final class DiskActions {
 
     void backUp(String vm) {
         postAndAwait(vm + "/backup?keep=3&to=" + lab.sharedDirectory());
+        startRestoreTest(vm);
+        var backup = lab.get("/api/v1/vms/" + vm + "/backups").orElseThrow().at("/0/name").asText();
+        // The rescue guest then stays through the next faults.
+        var _ = send("GET", vm + "/backups/" + backup + "/files", "");
+    }
+
+    /**
+     * The test runs on through the next faults. If it fails, so does the run, because its alert is
+     * never resolved. The health check is there only until the test has taken it over.
+     */
+    private void startRestoreTest(String vm) {
+        send(
+                "PATCH",
+                vm,
+                "{\"healthCheck\": {\"type\": \"tcp\", \"port\": 9, \"restart\": false}}");
+        try {
+            send("POST", vm + "/restore-tests", "", "Prefer", "respond-async");
+        } finally {
+            send("PATCH", vm, "{\"removeHealthCheck\": true}");
+        }
     }
 
     void growDisk(String vm) {
@@ -118,12 +138,15 @@ final class DiskActions {
     }
 
     /** Sends a request without retrying, because a repeated revert would discard more writes. */
-    private String send(String method, String vmPath, String body) {
+    private String send(String method, String vmPath, String body, String... headers) {
         var node = lab.get("/api/v1/overview").orElseThrow().path("node").asText();
         var request =
                 HttpRequest.newBuilder(lab.apiUri(node).resolve("/api/v1/vms/" + vmPath))
                         .header("Content-Type", "application/json")
                         .method(method, HttpRequest.BodyPublishers.ofString(body));
+        if (headers.length > 0) {
+            request.headers(headers);
+        }
         var client = HttpClient.newHttpClient();
         try {
             var response =
