@@ -52,16 +52,7 @@ class ExternalUsersTest {
 
     @Test
     void highestRoleAppliesOnlyToItsOwnVms() {
-        var groups =
-                List.of(
-                        new LoginProvider.GroupRole("all", VIEWER),
-                        new LoginProvider.GroupRole(
-                                "web", new Permissions(Role.OPERATOR, List.of("web*"))),
-                        new LoginProvider.GroupRole(
-                                "db", new Permissions(Role.OPERATOR, List.of("db"))));
-        var directory =
-                new Directory(
-                        "corp", List.of(), Optional.empty(), "", "", new Secret(""), "uid", groups);
+        var directory = directoryWithOperatorsAnd(new LoginProvider.GroupRole("all", VIEWER));
 
         assertThat(directory.permissionsOf(_ -> true))
                 .contains(new Permissions(Role.OPERATOR, List.of("web*", "db")));
@@ -72,19 +63,22 @@ class ExternalUsersTest {
     @Test
     void accessToFilesDoesNotSpreadToVmsOfOtherGroups() {
         var helpDesk = new Permissions(Role.VIEWER, List.of("web*"), true);
-        var groups =
-                List.of(
-                        new LoginProvider.GroupRole("help", helpDesk),
-                        new LoginProvider.GroupRole(
-                                "web", new Permissions(Role.OPERATOR, List.of("web*"))),
-                        new LoginProvider.GroupRole(
-                                "db", new Permissions(Role.OPERATOR, List.of("db"))));
-        var directory =
-                new Directory(
-                        "corp", List.of(), Optional.empty(), "", "", new Secret(""), "uid", groups);
+        var directory = directoryWithOperatorsAnd(new LoginProvider.GroupRole("help", helpDesk));
 
         assertThat(directory.permissionsOf(group -> !group.equals("db")))
                 .contains(new Permissions(Role.OPERATOR, List.of("web*"), true));
         assertThat(directory.permissionsOf(_ -> true).orElseThrow().mayReadFiles()).isFalse();
+    }
+
+    private static Directory directoryWithOperatorsAnd(LoginProvider.GroupRole other) {
+        var groups =
+                List.of(
+                        other,
+                        new LoginProvider.GroupRole(
+                                "web", new Permissions(Role.OPERATOR, List.of("web*"))),
+                        new LoginProvider.GroupRole(
+                                "db", new Permissions(Role.OPERATOR, List.of("db"))));
+        return new Directory(
+                "corp", List.of(), Optional.empty(), "", "", new Secret(""), "uid", groups);
     }
 }
