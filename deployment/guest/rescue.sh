@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Makes the rescue guest, which reads the file systems in backups, and prints the directory with vmlinuz and initrd.
 #
-# usage: rescue.sh [--found | --refresh]      --found: builds nothing, and may print nothing
+# usage: rescue.sh [--found | --background | --refresh]
+#   --found       builds nothing, and may print nothing
+#   --background  prints at once where the guest will be, because a node must start even without Debian
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
@@ -22,7 +24,7 @@ resolve() {
 
 assemble() {
   local root=$belay_staging/root module
-  mkdir -p "$root"/{bin,sbin,dev,proc,sys,run,mnt,modules,etc/lvm}
+  mkdir -p "$root"/{bin,sbin,dev,proc,sys,run,mnt,types,modules,etc/lvm}
   add_busybox "$root"
   gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -s -o "$root/bin/rescued" "$here/rescued.c"
   install -m 755 "$here/rescue-init" "$root/init"
@@ -42,4 +44,10 @@ fetch() {
   make_current "$belay_staging/rescue" rescue
 }
 
-cached "rescue-$(cat "$here"/{rescue.sh,initramfs.sh,rescue-init,rescued.c} | sha256sum | cut -c 1-12)" "the rescue guest" "$@"
+name=rescue-$(cat "$here"/{rescue.sh,initramfs.sh,rescue-init,rescued.c} | sha256sum | cut -c 1-12)
+if [ "${1:-}" = --background ]; then
+  [ -d "$belay_cache/current/$name" ] || setsid -f nice "$0" </dev/null >/dev/null 2>&1
+  echo "$belay_cache/current/$name"
+else
+  cached "$name" "the rescue guest" "$@"
+fi

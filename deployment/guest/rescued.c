@@ -6,7 +6,8 @@
 //   read OFFSET COUNT PATH    up to COUNT bytes, or the target of a link
 //
 // The answer is the line "<errno> <length>", and that many bytes. An entry is the line
-// "<st_mode> <size> <mtime> <cursor> <name>", with the mode 0 if it cannot be examined.
+// "<st_mode> <size> <mtime> <cursor> <name> <detail>", with the mode 0 if it cannot be examined. The detail is the
+// target of a link, or the file system of a volume, which /types holds as a link.
 
 #define _GNU_SOURCE
 #include <dirent.h>
@@ -21,11 +22,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { ANSWER_BYTES = 2 << 20, NAME_BYTES = 1024, MOST_ENTRY_BYTES = 2 * NAME_BYTES + 100, OPEN_DIRECTORIES = 16 };
+enum { ANSWER_BYTES = 2 << 20, NAME_BYTES = 1024, DETAIL_BYTES = 200, OPEN_DIRECTORIES = 16 };
+enum { PAGE_BYTES = 4096, MOST_ENTRY_BYTES = 2 * (NAME_BYTES + DETAIL_BYTES) + 100 };
 
-static char answer[ANSWER_BYTES];
+static _Alignas(PAGE_BYTES) char answer[ANSWER_BYTES];
 static size_t length;
-static int root;
+static int root, types;
 
 static int open_beneath(const char *path, int flags) {
     struct open_how how = {.flags = flags | O_NOFOLLOW, .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
@@ -40,17 +42,23 @@ static int examine(const char *path, struct stat *status) {
     return error;
 }
 
-static void add_entry(const struct stat *status, long long cursor, const char *name) {
-    length += sprintf(answer + length, "%u %lld %lld %lld ", status->st_mode, (long long)status->st_size,
+static void add_text(const char *text) {
+    answer[length++] = ' ';
+    for (int i = 0; text[i] && i < NAME_BYTES; i++) length += sprintf(answer + length, "%02x", (unsigned char)text[i]);
+}
+
+static void add_entry(const struct stat *status, long long cursor, const char *name, const char *detail) {
+    length += sprintf(answer + length, "%u %lld %lld %lld", status->st_mode, (long long)status->st_size,
                       (long long)status->st_mtime, cursor);
-    for (int i = 0; name[i] && i < NAME_BYTES; i++) length += sprintf(answer + length, "%02x", (unsigned char)name[i]);
+    add_text(name);
+    add_text(detail);
     answer[length++] = '\n';
 }
 
 static int stat_path(const char *path) {
     struct stat status;
     int error = examine(path, &status);
-    if (!error) add_entry(&status, 0, "");
+    if (!error) add_entry(&status, 0, "", "");
     return error;
 }
 
@@ -80,7 +88,11 @@ static int list(const char *path, long long cursor, size_t count) {
         struct stat status;
         if (strchr(entry->d_name, '/') || fstatat(dirfd(stream), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             status = (struct stat){0};
-        add_entry(&status, entry->d_off, entry->d_name);
+        char detail[DETAIL_BYTES + 1] = "";
+        if ((!*path || S_ISLNK(status.st_mode)) &&
+            readlinkat(*path ? dirfd(stream) : types, entry->d_name, detail, DETAIL_BYTES) < 0)
+            *detail = 0;
+        add_entry(&status, entry->d_off, entry->d_name, detail);
         count--;
     }
     return 0;
@@ -97,7 +109,10 @@ static int read_file(const char *path, long long offset, size_t count) {
     if (error || !S_ISREG(status.st_mode)) return error ? error : EINVAL;
     int fd = open_beneath(path, O_RDONLY);
     if (fd < 0) return errno;
-    ssize_t bytes = pread(fd, answer, count < ANSWER_BYTES ? count : ANSWER_BYTES, offset);
+    if (count > ANSWER_BYTES) count = ANSWER_BYTES;
+    // Direct I/O saves a copy, where the file system and the alignment allow it.
+    ssize_t bytes = fcntl(fd, F_SETFL, O_DIRECT) == 0 ? pread(fd, answer, count, offset) : -1;
+    if (bytes < 0 && fcntl(fd, F_SETFL, 0) == 0) bytes = pread(fd, answer, count, offset);
     error = bytes < 0 ? errno : 0;
     length = bytes < 0 ? 0 : bytes;
     close(fd);
@@ -126,6 +141,7 @@ static void send_all(int port, const char *bytes, size_t count) {
 
 int main(int count, char **word) {
     root = open("/mnt", O_PATH);
+    types = open("/types", O_PATH);
     int port = count == 2 ? open(word[1], O_RDWR) : -1;
     FILE *requests = port < 0 ? NULL : fdopen(port, "r");
     if (root < 0 || !requests) return perror("rescued"), 1;

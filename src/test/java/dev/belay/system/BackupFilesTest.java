@@ -44,7 +44,7 @@ class BackupFilesTest {
     void everyFileSystemGivesBackTheSameBytes(@TempDir Path out) throws IOException {
         assertThat(cluster.belay("vm files web"))
                 .contains(GuestVolumes.READABLE)
-                .contains("encrypted with LUKS", "ext4 file system is damaged")
+                .contains("(xfs)", "(ntfs)", "encrypted with LUKS", "ext4 file system is damaged")
                 .doesNotContain("pv1");
 
         for (var volume : GuestVolumes.READABLE) {
@@ -90,7 +90,9 @@ class BackupFilesTest {
     @Order(2)
     void oddNamesStayTextAndInsideTheDestination(@TempDir Path out) throws IOException {
         assertThat(cluster.belay("vm files web /system-part1/docs"))
-                .contains("line%0Abreak%1B[2J", "..%5C..%5Cup", "latin%E4", "100%25", "Büro")
+                .contains(
+                        "line%0Abreak%1B[2J",
+                        "..%5C..%5Cup", "latin%E4", "100%25", "Büro", "link -> /etc/passwd")
                 .doesNotContain("\033");
         Map.of(
                         "/system-part1/docs/link",
@@ -182,6 +184,15 @@ class BackupFilesTest {
 
     @Test
     @Order(4)
+    void snapshotStaysWhileItIsOpen() throws IOException {
+        cluster.belay("vm snapshot web open --wait");
+        cluster.belay("vm files web --from open");
+
+        assertThat(cluster.tryBelay("vm snapshots web --remove open").output()).contains("browsed");
+    }
+
+    @Test
+    @Order(5)
     void needsItsOwnPermission() throws IOException {
         var path =
                 "/vms/web/backups/%s/files"

@@ -12,6 +12,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Executors;
@@ -26,6 +27,8 @@ class IsolatedRestoreTest {
     /** Long enough for the guest, and short for the test that has to wait for all of it. */
     private static final String CHECK =
             "'healthCheck': {'type': 'tcp', 'port': 8, 'bootSeconds': 45, 'timeoutSeconds': 15, 'restart': false}";
+
+    private static final boolean IS_DEEP = Boolean.getBoolean("belay.deep");
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("isolated");
 
@@ -74,7 +77,7 @@ class IsolatedRestoreTest {
                 .as("a pass in another series")
                 .contains("failed its restore test");
         assertThat(cluster.belay("backup jobs"))
-                .contains("TEST-PASSED")
+                .contains("TEST-PASSED", "NEXT-TEST")
                 .doesNotContain("RESTORE TEST");
 
         yieldsToFailover();
@@ -120,11 +123,29 @@ class IsolatedRestoreTest {
     }
 
     @Test
+    void scheduledTestEndsWithItsJob(@TempDir Path target) throws IOException {
+        var guest =
+                cluster.createVmWithShell(
+                        "slow",
+                        "{'tags': ['slow'], 'healthCheck': {'type': 'tcp', 'port': 8, 'bootSeconds': 3600, 'restart': false}}");
+        guest.runShell("echo 'sleep 9999' >/data/at-boot; sync");
+        cluster.belay("backup target set usb " + target);
+        cluster.belay("backup job set slow --target usb --tag slow --test-every week");
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> !isolatedQemus().isEmpty());
+
+        cluster.belay("backup job remove slow");
+
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> isolatedQemus().isEmpty());
+        assertThat(tests("slow")).isEmpty();
+        cluster.deleteVm("slow");
+    }
+
+    @Test
     void bootsChainWithTpmAndFailsOnceItIsDamaged(@TempDir Path target) throws IOException {
         var vm = ChecksummedVm.create(cluster, "agent", "{'guestAgent': true, 'tpm': true}");
-        for (int round = 0; round < 3; round++) {
+        for (int round = 0; round < (IS_DEEP ? 64 : 3); round++) {
             vm.writeAtRandom(new Random(round));
-            cluster.belay("vm backup agent --to " + target);
+            cluster.belay("vm backup agent --keep 100 --to " + target);
         }
 
         assertThat(cluster.belay("backup test agent")).contains("The guest agent answered");
@@ -140,6 +161,26 @@ class IsolatedRestoreTest {
                 .contains("failed its restore test", "is damaged");
         assertNothingLeft();
         cluster.deleteVm("agent");
+    }
+
+    @Test
+    void noBackupPassesWhoseGuestCrashesOrPowersOff(@TempDir Path target) throws IOException {
+        var guest = cluster.createVmWithShell("broken", "{%s}".formatted(CHECK));
+        cluster.awaitField("broken", "protection", "^PROTECTED");
+        var resultByFault =
+                List.of(
+                        Map.entry("poweroff -f", "The guest powered off"),
+                        Map.entry("echo c >/proc/sysrq-trigger", "failed its restore test"));
+        for (int round = 0; round < (IS_DEEP ? 20 : 2); round++) {
+            var fault = resultByFault.get(round % resultByFault.size());
+            guest.runShell("echo '%s' >/data/at-boot; sync".formatted(fault.getKey()));
+            cluster.belay("vm backup broken --to " + target);
+
+            assertThat(cluster.tryBelay("backup test broken").output())
+                    .contains("failed its restore test", fault.getValue());
+        }
+        assertNothingLeft();
+        cluster.deleteVm("broken");
     }
 
     private static void assertConfinedWithoutTap(ProcessHandle qemu) throws IOException {

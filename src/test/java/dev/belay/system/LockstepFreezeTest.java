@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("backup")
 class LockstepFreezeTest {
     private static final String VM = "twin";
-    private static final int TAKEOVERS = Boolean.getBoolean("belay.deep") ? 20 : 2;
+    private static final int TAKEOVERS = Boolean.getBoolean("belay.deep") ? 100 : 2;
 
     @Test
     void backupIsConsistentAndNoTakeoverLeavesGuestFrozen(@TempDir Path directory)

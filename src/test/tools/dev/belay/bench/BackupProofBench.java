@@ -233,7 +233,7 @@ final class BackupProofBench {
                 "first page, million / thousand entries, s",
                 median(fetch.apply("/files?path=/data/1000000")),
                 median(fetch.apply("/files?path=/data/1000")));
-        double downloadSeconds = fetch.apply("/download?path=/data/large").getAsDouble();
+        double downloadSeconds = median(fetch.apply("/download?path=/data/large"));
         RestoreBench.runBelay(
                 lab, "vm", "restore", backup.path().toString(), "--as", "copy", "--no-start");
         double restoreSeconds =

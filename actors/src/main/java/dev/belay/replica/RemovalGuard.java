@@ -1,5 +1,6 @@
 package dev.belay.replica;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.Set;
 
@@ -18,4 +19,9 @@ public interface RemovalGuard {
      * are needed. This method blocks.
      */
     void remove(String directory, Removal removal) throws IOException;
+
+    /** Keeps a backup from being removed until the result is closed. This method blocks. */
+    default Closeable pin(String directory) throws IOException {
+        return () -> {};
+    }
 }

@@ -120,7 +120,8 @@ public final class BackupChain {
     static void requireUnused(BackupDirectory backup, Set<String> directoriesInUse)
             throws IOException {
         if (isAmong(backup, directoriesInUse)) {
-            throw new IOException("a restore or a VM still needs its files");
+            throw new IOException(
+                    "a restore or a VM still needs its files, or they were browsed in the last ten minutes");
         }
     }
 

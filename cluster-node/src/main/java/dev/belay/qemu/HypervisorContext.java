@@ -47,6 +47,9 @@ record HypervisorContext(
         var bulkQueue = new BulkQueue();
         var images = new LocalImageStore(settings, bulkQueue);
         var confinement = new Confinement(settings);
+        var backups =
+                new LocalBackupStore(
+                        QueuedCopyTracker.admissionControl(bulkQueue, 0, "backup verifications"));
         return new HypervisorContext(
                 settings,
                 configuredInstallation,
@@ -62,10 +65,9 @@ record HypervisorContext(
                 new QemuInstallations(configuredInstallation, peerBuilds, replicas),
                 ConcurrentHashMap.newKeySet(),
                 ConcurrentHashMap.newKeySet(),
-                new LocalBackupStore(
-                        QueuedCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
+                backups,
                 images,
                 confinement,
-                new QemuIsolatedGuests(configuredInstallation, confinement, images));
+                new QemuIsolatedGuests(configuredInstallation, confinement, images, backups));
     }
 }

@@ -1,6 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.LocalBackupStore;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
@@ -33,15 +34,20 @@ final class QemuIsolatedGuests implements IsolatedGuests {
     private final QemuInstallation installation;
     private final Confinement confinement;
     private final LocalImageStore images;
+    private final LocalBackupStore backups;
     private final BackupFileServer fileServer = new BackupFileServer();
     private final AtomicReference<Optional<IsolatedBoot>> runningTest =
             new AtomicReference<>(Optional.empty());
 
     QemuIsolatedGuests(
-            QemuInstallation installation, Confinement confinement, LocalImageStore images) {
+            QemuInstallation installation,
+            Confinement confinement,
+            LocalImageStore images,
+            LocalBackupStore backups) {
         this.installation = installation;
         this.confinement = confinement;
         this.images = images;
+        this.backups = backups;
     }
 
     /** Call this before the first isolated guest starts. */
@@ -109,7 +115,8 @@ final class QemuIsolatedGuests implements IsolatedGuests {
                         fileServer.serve(
                                 request,
                                 confinedSettings(),
-                                installation.machineType(Firmware.BIOS)));
+                                installation.machineType(Firmware.BIOS),
+                                backups.removalGuard()));
     }
 
     private static HypervisorException busy() {

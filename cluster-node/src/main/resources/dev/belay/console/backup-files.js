@@ -9,7 +9,7 @@ import { bytes, time } from './words.js';
 /** @import { Page, Problem, Task } from './types.js' */
 
 /**
- * @typedef {{name: string, type: string, bytes: number, modified: string, problem: ?string}} Entry
+ * @typedef {{name: string, type: string, bytes: number, modified: string, problem: ?string, detail: string}} Entry
  * @typedef {{starting?: boolean, entries: Entry[], next: ?string}} Listing
  * @typedef {{vm: string, vmId: string, backup: string, path: string, after: string}} Place
  */
@@ -64,8 +64,8 @@ function entries(place, { starting, entries: unsorted, next }) {
 /** @type {(place: Place, entry: Entry) => unknown} */
 function row(place, entry) {
   if (entry.type === 'FILE') return item(entry.name, `${bytes(entry.bytes)}, ${time(entry.modified)}`, downloadButton('Download', place, entry));
-  if (entry.type !== 'DIRECTORY') return item(entry.name, `${entry.problem ?? NOT_OPENED[entry.type]}.`);
-  return item(html`<a href=${filesLink(place)}>${entry.name}</a>`, place.path.lastIndexOf('/') > 0 ? `Directory, ${time(entry.modified)}` : 'Volume',
+  if (entry.type !== 'DIRECTORY') return item(entry.name, `${entry.problem ?? NOT_OPENED[entry.type]}.${entry.type === 'LINK' ? ` It points to ${entry.detail}` : ''}`);
+  return item(html`<a href=${filesLink(place)}>${entry.name}</a>`, place.path.lastIndexOf('/') > 0 ? `Directory, ${time(entry.modified)}` : `Volume, ${entry.detail}`,
     html`${downloadButton('ZIP', place, entry, { zip: 'true' })} ${downloadButton('tar', place, entry)}`);
 }
 

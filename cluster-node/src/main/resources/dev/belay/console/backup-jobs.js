@@ -13,7 +13,7 @@ import { plural, time } from './words.js';
 /**
  * @typedef {{name: string, directory: string, repository: string | null, credentials: string | null, protection?: string, warnings?: string[]}} Target
  * @typedef {{began: string, ended: string, remark: string, pruningFailed?: boolean} | null} Attempt
- * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean, tested?: ?RestoreTest}} VmResult
+ * @typedef {{vm: string, saved: Attempt, failed: Attempt, copied: Attempt, copyFailed: Attempt, verified?: Attempt, verifyFailed?: Attempt, damaged?: number, savedRemoved?: boolean, tested?: ?RestoreTest, nextTest?: ?string}} VmResult
  * @typedef {{name: string, target: string, tag: string | null, everyHours: number, at: string, zone: string,
  *   keepLast: number, keepDaily: number, keepWeekly: number, keepMonthly: number, verifyEveryDays?: number, testEveryDays?: number, vms: VmResult[], warnings?: string[]}} Job
  * @typedef {{vm: string, hasBackup: boolean, reason: string}} MissingVm
@@ -81,7 +81,7 @@ function results(/** @type {VmResult[]} */ vms) {
 /** A remark names the server, any warnings, and what retention has removed. */
 const warningOf = (/** @type {string} */ remark) => remark.replace(/^On [\w-]+(: )?/, '').replace(/(^|; )removed [^;]*$/, '');
 
-const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved, tested }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
+const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved, tested, nextTest }) => html`<div><a href="#/vm/${vm}/backups">${vm}</a>:
   ${saved && !savedRemoved ? `saved ${time(saved.began)}` : saved ? `last run ${time(saved.began)}` : 'not saved yet'}${copied ? `, copied off site ${time(copied.ended)}` : ''}${verified ? `, due backups checked ${time(verified.ended)}` : ''}.
   ${saved && !savedRemoved && warningOf(saved.remark) ? html`<span class="refusal">Warning: ${explain(warningOf(saved.remark).replace(/\.?$/, '.'))}</span>` : nothing}
   ${copied?.pruningFailed ? html`<span class="refusal">✕ Off site: ${explain(warningOf(copied.remark))}</span>` : nothing}
@@ -90,6 +90,7 @@ const resultLine = (/** @type {VmResult} */ { vm, saved, failed, copied, copyFai
   ${savedRemoved ? html`<span class="refusal">✕ That backup was removed</span>` : nothing}
   ${damaged ? html`<span class="refusal">✕ ${plural(damaged, 'damaged backup')}</span>` : nothing}
   ${tested ? testResult(tested) : nothing}
+  ${nextTest ? `Next restore test: ${time(nextTest)}.` : nothing}
   ${verifyFailed ? html`<span class="refusal">✕ Verification failed: ${explain(verifyFailed.remark)}</span>` : nothing}</div>`;
 
 /**

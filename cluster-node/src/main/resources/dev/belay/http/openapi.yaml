@@ -2872,7 +2872,7 @@ components:
         testEveryDays: {type: integer, format: int32}
     BackupJobResult:
       type: object
-      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved, tested]
+      required: [vm, next, saved, failed, copied, copyFailed, verified, verifyFailed, damaged, savedRemoved, tested, nextTest]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         next: {type: string, nullable: true, format: date-time, description: Null until the VM has run}
@@ -2885,6 +2885,7 @@ components:
         damaged: {type: integer, description: 'How many backups and snapshots of the VM are known to be damaged, whichever job made them'}
         savedRemoved: {type: boolean, description: 'Whether the backup in saved is no longer on record, as after its removal'}
         tested: {allOf: [{$ref: '#/components/schemas/RestoreTest'}], description: 'An unresolved failure of a restore test of this job''s backups, or else their latest pass, or else why they were not tested'}
+        nextTest: {type: string, nullable: true, format: date-time, description: 'When the next restore test is due. Null if the job runs none, or has no backup yet'}
     FilePage:
       type: object
       required: [path, entries, next]
@@ -2894,13 +2895,14 @@ components:
           type: array
           items:
             type: object
-            required: [name, type, bytes, modified, problem]
+            required: [name, type, bytes, modified, problem, detail]
             properties:
               name: {type: string}
               type: {type: string, enum: [FILE, DIRECTORY, LINK, OTHER, UNREADABLE]}
               bytes: {type: integer, format: int64}
               modified: {type: string, format: date-time}
               problem: {type: string, nullable: true, description: Why a volume cannot be read}
+              detail: {type: string, description: 'A link''s target, shortened to 200 bytes, or a volume''s file system. Otherwise empty'}
         next: {type: string, nullable: true, description: Null on the last page}
     RestoreTest:
       type: object

@@ -99,22 +99,31 @@ public record RestoreTests(List<RestoreTest> all) {
 
     /** Returns whether a job that tests at this interval has to test its newest backup now. */
     public boolean isDue(Duration interval, String newestBackup, Instant now) {
+        return !nextAt(interval, newestBackup, now).isAfter(now);
+    }
+
+    /** Returns when that job tests next, which is {@code now} at the earliest. */
+    public Instant nextAt(Duration interval, String newestBackup, Instant now) {
         var attempts = attemptsWithoutVerdict();
-        if (!attempts.isEmpty()
-                && !hasElapsed(
-                        FIRST_RETRY.multipliedBy(
-                                1L << Math.min(attempts.size() - 1, MAX_RETRY_DOUBLINGS)),
-                        attempts.getFirst(),
-                        now)) {
-            return false;
-        }
-        return lastVerdictOnNewest()
-                .map(test ->
-                        hasElapsed(interval, test, now)
-                                || (failure().isPresent()
-                                        && !test.backup().equals(newestBackup)
-                                        && hasElapsed(RETEST_AFTER_FAILURE, test, now)))
-                .orElse(true);
+        var retryAt =
+                attempts.isEmpty()
+                        ? now
+                        : after(
+                                FIRST_RETRY.multipliedBy(
+                                        1L << Math.min(attempts.size() - 1, MAX_RETRY_DOUBLINGS)),
+                                attempts.getFirst(),
+                                now);
+        var dueAt =
+                lastVerdictOnNewest()
+                        .map(test ->
+                                after(
+                                        failure().isPresent() && !test.backup().equals(newestBackup)
+                                                ? RETEST_AFTER_FAILURE
+                                                : interval,
+                                        test,
+                                        now))
+                        .orElse(now);
+        return Collections.max(List.of(now, retryAt, dueAt));
     }
 
     /**
@@ -150,7 +159,7 @@ public record RestoreTests(List<RestoreTest> all) {
     }
 
     /** A time in the future comes from a wrong clock, and must not delay the tests. */
-    private static boolean hasElapsed(Duration delay, RestoreTest test, Instant now) {
-        return !now.isBefore(test.at().plus(delay)) || test.at().isAfter(now.plus(MAX_CLOCK_SKEW));
+    private static Instant after(Duration delay, RestoreTest test, Instant now) {
+        return test.at().isAfter(now.plus(MAX_CLOCK_SKEW)) ? now : test.at().plus(delay);
     }
 }

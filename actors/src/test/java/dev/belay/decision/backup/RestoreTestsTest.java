@@ -63,6 +63,7 @@ class RestoreTestsTest {
         var failed = RestoreTests.NONE.with(ofNewest(0, "web-1", FAILED));
 
         assertThat(RestoreTests.NONE.isDue(WEEK, "web-1", hour(0))).isTrue();
+        assertThat(passed.nextAt(WEEK, "web-2", hour(1))).isEqualTo(hour(168));
         assertThat(passed.isDue(WEEK, "web-2", hour(167))).isFalse();
         assertThat(passed.isDue(WEEK, "web-2", hour(168))).isTrue();
         assertThat(passed.isDue(WEEK, "web-2", hour(-1))).as("a clock was wrong").isTrue();

@@ -161,6 +161,7 @@ final class BackupJobCommand {
                             vm.at("/tested/outcome").asText().equals("PASSED")
                                     ? time(vm.at("/tested/at"))
                                     : "-")
+                    .put("next-test", time(vm.path("nextTest")))
                     .put("next", time(vm.path("next")))
                     .put("note", note.orElse(vm.hasNonNull("next") ? "-" : "It has never run"));
         }
@@ -173,6 +174,7 @@ final class BackupJobCommand {
                 "off-site",
                 "due-checked",
                 "test-passed",
+                "next-test",
                 "next",
                 "note");
         session.println("");

@@ -185,13 +185,18 @@ final class VmFilesCommand extends VmSubcommand {
                                     type.equals("FILE") ? entry.path("bytes").asText() : "-",
                                     isVolume ? "-" : entry.path("modified").asText(),
                                     entry.path("name").asText(),
-                                    entry.hasNonNull("problem")
-                                            ? "  (" + entry.path("problem").asText() + ")"
-                                            : ""));
+                                    remarkOn(entry)));
         }
         if (page.path("entries").isEmpty()) {
             session.report("The directory is empty.");
         }
+    }
+
+    private static String remarkOn(JsonNode entry) {
+        var text = entry.path(entry.hasNonNull("problem") ? "problem" : "detail").asText();
+        return text.isEmpty()
+                ? ""
+                : entry.path("type").asText().equals("LINK") ? " -> " + text : "  (" + text + ")";
     }
 
     /** The file gets its name only once it is complete, and replaces none. */

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.backup.GuestPath;
 import dev.belay.entity.Reply;
-import dev.belay.feature.vm.BackupPins;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -34,9 +33,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -55,10 +55,8 @@ final class BackupFilesResource implements Resource {
     /** Browsing is recorded once in this time, and each download by itself. */
     private static final Duration BROWSING_RECORD_INTERVAL = Duration.ofMinutes(10);
 
-    /**
-     * A pin then outlasts the rescue guest, which keeps the backup's files open while it is idle.
-     */
-    private static final Duration PIN_INTERVAL = Duration.ofMinutes(4);
+    /** Each buffers about 3 MiB of the node's small heap while its client is slow. */
+    private static final int MAX_DOWNLOADS = 8;
 
     private static final Duration HEADER_TIMEOUT = Duration.ofSeconds(20);
     private static final int MAX_TITLE_PATH_LENGTH = 300;
@@ -72,7 +70,7 @@ final class BackupFilesResource implements Resource {
     private final SnapshotResource snapshots;
     private final Map<List<String>, TimeMark> browsedAt = new ConcurrentHashMap<>();
 
-    private final Map<String, TimeMark> pinnedAt = new ConcurrentHashMap<>();
+    private final Semaphore downloads = new Semaphore(MAX_DOWNLOADS);
 
     private record Subject(VmName vm, BackupCatalog.BackupView backup, GuestPath path) {}
 
@@ -120,13 +118,32 @@ final class BackupFilesResource implements Resource {
                         ? FileRequest.Action.DOWNLOAD_ZIP
                         : FileRequest.Action.DOWNLOAD;
         var subject = authorize(name, request, query);
+        if (!downloads.tryAcquire()) {
+            throw ProblemException.conflict(
+                    "This node is serving %d other downloads.".formatted(MAX_DOWNLOADS),
+                    "Try again later, or ask another node.");
+        }
+        var outcome = new CompletableFuture<ProgressLine>();
+        var _ = outcome.whenComplete((_, _) -> downloads.release());
+        try {
+            return startDownload(request, subject, action, outcome);
+        } catch (RuntimeException e) {
+            outcome.complete(CANCELED);
+            throw e;
+        }
+    }
+
+    private HttpResponse startDownload(
+            HttpRequest request,
+            Subject subject,
+            FileRequest.Action action,
+            CompletableFuture<ProgressLine> outcome) {
         var answer =
                 open(request, subject, action, 0)
                         .orElseThrow(() ->
                                 ProblemException.conflict(
                                         "The backup is still being opened.",
                                         "Try again in a few seconds."));
-        var outcome = new CompletableFuture<ProgressLine>();
         var cancellation = KillSwitches.shared("download");
         api.tasks()
                 .record(
@@ -137,14 +154,18 @@ final class BackupFilesResource implements Resource {
                                                 subject.path().toString(), MAX_TITLE_PATH_LENGTH),
                                         subject.backup().name()),
                         Optional.of(subject.vm()),
-                        new BackupPins(api)
-                                .pinWhileStreaming(
-                                        subject.backup().directory(),
-                                        () ->
-                                                Source.completionStage(outcome)
-                                                        .watchTermination((_, end) ->
-                                                                end.thenRun(
-                                                                        cancellation::shutdown))));
+                        Source.completionStage(outcome)
+                                .watchTermination((_, end) -> end.thenRun(cancellation::shutdown)));
+        // The client may leave before it reads the first byte.
+        var isBeingRead =
+                new CompletableFuture<Boolean>()
+                        .completeOnTimeout(false, HEADER_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        var _ =
+                isBeingRead.thenAccept(isRead -> {
+                    if (!isRead) {
+                        outcome.complete(CANCELED);
+                    }
+                });
         long fileBytes = answer.header().bytes().orElse(-1L);
         var sentBytes = new AtomicLong();
         var data =
@@ -164,6 +185,7 @@ final class BackupFilesResource implements Resource {
                                     return ByteString.emptyByteString();
                                 }))
                         .filter(ByteString::nonEmpty)
+                        .mapMaterializedValue(_ -> isBeingRead.complete(true))
                         .watchTermination((_, end) ->
                                 end.whenComplete((_, failure) ->
                                         outcome.complete(
@@ -207,17 +229,8 @@ final class BackupFilesResource implements Resource {
         RestoreTestResource.requireIsolatedBoots(api);
         var backup = snapshots.catalog().find(owner, RouteTable.backupParameter(request));
         RestoreResource.requireUsable(owner, backup);
-        keepPinned(backup.directory());
-        return new Subject(owner.vm(), backup, path);
-    }
 
-    private void keepPinned(String directory) {
-        pinnedAt.values().removeIf(time -> time.isOlderThan(PIN_INTERVAL));
-        if (!pinnedAt.containsKey(directory)) {
-            new BackupPins(api)
-                    .pin(UUID.nameUUIDFromBytes(directory.getBytes(UTF_8)).toString(), directory);
-            pinnedAt.put(directory, TimeMark.now());
-        }
+        return new Subject(owner.vm(), backup, path);
     }
 
     private static GuestPath parsePath(String text) {

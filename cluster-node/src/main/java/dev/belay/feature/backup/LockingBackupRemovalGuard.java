@@ -5,8 +5,11 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.entity.Reply;
+import dev.belay.feature.vm.BackupPins;
+import dev.belay.http.ProblemException;
 import dev.belay.os.Await;
 import dev.belay.replica.RemovalGuard;
+import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -42,6 +45,15 @@ record LockingBackupRemovalGuard(ClusterReader reader, EntityRequests entities)
             removal.run(neededDirectories);
         } finally {
             var _ = updateLocks(new BackupLocks.UnlockBackup(lockId));
+        }
+    }
+
+    @Override
+    public Closeable pin(String directory) throws IOException {
+        try {
+            return new BackupPins(entities).hold(directory)::run;
+        } catch (ProblemException e) {
+            throw new IOException(e.problem().detail(), e);
         }
     }
 

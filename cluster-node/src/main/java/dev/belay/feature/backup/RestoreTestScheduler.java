@@ -12,6 +12,7 @@ import dev.belay.decision.status.RestoreTestConcerns;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
+import dev.belay.http.ExceptionMapper;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.RestoreTest;
 import dev.belay.model.VmName;
@@ -104,18 +105,24 @@ final class RestoreTestScheduler {
     private void test(Subject subject) throws InterruptedException {
         var owner = history.owners().findByName(subject.vm().name()).orElseThrow();
         var tester = new RestoreTester(node.reader(), node.entities(), node.servers());
-        var backup =
-                new BackupCatalog(node.reader(), node.servers(), node.entities())
-                        .list(owner).stream()
-                                .filter(listed -> listed.directory().equals(subject.newestBackup()))
-                                .findFirst();
-        var obstacle =
-                backup.isEmpty()
-                        ? Optional.of("No server that is up can read " + subject.newestBackup())
-                        : run(
-                                tester.start(owner, subject.vm().spec(), backup.get(), true),
-                                backup.get(),
-                                owner.vm());
+        Optional<String> obstacle;
+        try {
+            var backup =
+                    new BackupCatalog(node.reader(), node.servers(), node.entities())
+                            .list(owner).stream()
+                                    .filter(listed ->
+                                            listed.directory().equals(subject.newestBackup()))
+                                    .findFirst();
+            obstacle =
+                    backup.isEmpty()
+                            ? Optional.of("No server that is up can read " + subject.newestBackup())
+                            : run(
+                                    tester.start(owner, subject.vm().spec(), backup.get(), true),
+                                    backup.get(),
+                                    subject);
+        } catch (RuntimeException e) {
+            obstacle = Optional.of(ExceptionMapper.toProblem(e, "restore test").detail());
+        }
         obstacle.ifPresent(reason ->
                 tester.record(
                         owner,
@@ -129,10 +136,11 @@ final class RestoreTestScheduler {
     }
 
     /**
-     * Returns why the test has ended without recording a result, unless another node takes over.
+     * Returns why the test has ended without recording a result, unless it is no longer wanted
+     * here.
      */
     private Optional<String> run(
-            Source<ProgressLine, ?> progress, BackupCatalog.BackupView backup, VmName vm)
+            Source<ProgressLine, ?> progress, BackupCatalog.BackupView backup, Subject subject)
             throws InterruptedException {
         var hasResult = new AtomicBoolean();
         Source<ProgressLine, ?> task =
@@ -140,13 +148,17 @@ final class RestoreTestScheduler {
                         .track(
                                 "testRestore",
                                 "Restore test of " + backup.name(),
-                                Optional.of(vm),
+                                Optional.of(subject.vm().name()),
                                 progress.map(line -> {
                                     hasResult.set(line.result().has("outcome"));
                                     return line;
                                 }));
         return new BackupMonitor(
-                        node.system(), Clock.systemUTC(), Instant.now(), false, this::mayTest)
+                        node.system(),
+                        Clock.systemUTC(),
+                        Instant.now(),
+                        false,
+                        () -> mayTest() && isStillWanted(subject))
                 .awaitResult(CompletableFuture.completedFuture(new Reply.Done<>(task)))
                 .filter(_ -> !hasResult.get())
                 .map(attempt ->
@@ -155,6 +167,18 @@ final class RestoreTestScheduler {
                                         < 0
                                 ? "It was canceled"
                                 : "It was canceled, or made no progress for an hour");
+    }
+
+    private boolean isStillWanted(Subject subject) {
+        return history.jobs()
+                .find(subject.results().job().name())
+                .map(JobResults::job)
+                .filter(job -> job.testEveryDays() > 0)
+                .filter(job ->
+                        node.reader().vms().stream()
+                                .anyMatch(vm ->
+                                        vm.name().equals(subject.vm().name()) && job.covers(vm)))
+                .isPresent();
     }
 
     private static List<Subject> subjects(ClusterReader reader, BackupHistory history) {

@@ -12,7 +12,6 @@ import dev.belay.entity.Reply;
 import dev.belay.feature.vm.BackupPins;
 import dev.belay.feature.vm.ServerJobs;
 import dev.belay.feature.vm.VmRestorer;
-import dev.belay.http.ApiLimits;
 import dev.belay.http.ExceptionMapper;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.ReplyAwaiter;
@@ -83,7 +82,7 @@ record RestoreTester(ClusterReader reader, EntityRequests entities, ServerQuerie
                         .sorted(Comparator.comparingLong(this::freeMiB).reversed())
                         .toList();
         try {
-            return new BackupPins(entities, new ReplyAwaiter(ApiLimits.DEFAULT.requestTimeout()))
+            return new BackupPins(entities)
                     .pinWhileStreaming(
                             backup.directory(),
                             () ->

@@ -5,6 +5,7 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.http.ApiContext;
+import dev.belay.http.ApiLimits;
 import dev.belay.http.ProblemException;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.job.ProgressLine;
@@ -13,7 +14,6 @@ import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -25,6 +25,10 @@ import org.apache.pekko.stream.javadsl.Source;
 public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
     public BackupPins(ApiContext api) {
         this(api.entities(), api.replyAwaiter());
+    }
+
+    public BackupPins(EntityRequests entities) {
+        this(entities, new ReplyAwaiter(ApiLimits.DEFAULT.requestTimeout()));
     }
 
     /** Takes or renews a pin. */
@@ -87,21 +91,28 @@ public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
      */
     public Source<ProgressLine, ?> pinWhileStreaming(
             String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
-        var pinId = UUID.randomUUID().toString();
+        var release = hold(directory);
         try {
-            pin(pinId, directory);
             return startOperation
                     .get()
-                    .watchTermination(
-                            (_, termination) -> renewUntil(pinId, directory, termination));
+                    .watchTermination((_, termination) ->
+                            termination.whenCompleteAsync(
+                                    (_, _) -> release.run(), Thread::startVirtualThread));
         } catch (RuntimeException e) {
-            unpin(pinId);
+            release.run();
             throw e;
         }
     }
 
-    private CompletionStage<?> renewUntil(
-            String pinId, String directory, CompletionStage<?> termination) {
+    /** Pins a backup, and renews the pin until the returned action is run. Both block. */
+    public Runnable hold(String directory) {
+        var pinId = UUID.randomUUID().toString();
+        try {
+            pin(pinId, directory);
+        } catch (RuntimeException e) {
+            unpin(pinId);
+            throw e;
+        }
         var renewal =
                 new PeriodicTask(
                         "backup-pin",
@@ -110,11 +121,9 @@ public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
                         () -> BackupLocks.RENEWAL_INTERVAL,
                         () -> pin(pinId, directory));
         renewal.start();
-        return termination.whenCompleteAsync(
-                (_, _) -> {
-                    renewal.close();
-                    unpin(pinId);
-                },
-                Thread::startVirtualThread);
+        return () -> {
+            renewal.close();
+            unpin(pinId);
+        };
     }
 }

@@ -9,6 +9,7 @@ import dev.belay.model.FileRequest;
 import dev.belay.os.Threads;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,20 +44,22 @@ public final class BackupFileServer {
     private final Semaphore transfers = new Semaphore(MAX_TRANSFERS);
 
     /** Returns at once. */
-    public FileTransfer serve(FileRequest request, QemuSettings settings, String machineType) {
+    public FileTransfer serve(
+            FileRequest request, QemuSettings settings, String machineType, RemovalGuard guard) {
         var guestDirectory =
                 Path.of(
                         System.getenv()
                                 .getOrDefault("BELAY_RESCUE_GUEST", "/usr/lib/belay/dist/rescue"));
         if (!Files.exists(guestDirectory.resolve("initrd"))) {
             throw new HypervisorException(
-                    "the rescue guest is missing in %s. Reinstall Belay".formatted(guestDirectory),
+                    "the rescue guest is missing in %s. Reinstall Belay, or in a checkout, run deployment/guest/rescue.sh"
+                            .formatted(guestDirectory),
                     false);
         }
         var guest =
                 acquireGuest(
                         request.directory(),
-                        new RescueGuest.Machine(settings, machineType, guestDirectory));
+                        new RescueGuest.Machine(settings, machineType, guestDirectory, guard));
         var transfer = new FileTransfer();
         Threads.daemon("backup-files")
                 .start(() -> {
@@ -191,7 +194,8 @@ public final class BackupFileServer {
                                     ? entry.bytes()
                                     : 0)
                     .put("modified", entry.modifiedAt().toString())
-                    .put("problem", problem.orElse(null));
+                    .put("problem", problem.orElse(null))
+                    .put("detail", entry.detail());
         }
         boolean hasMore =
                 isDirectory

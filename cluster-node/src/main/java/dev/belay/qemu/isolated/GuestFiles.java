@@ -3,10 +3,12 @@ package dev.belay.qemu.isolated;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.belay.backup.GuestPath;
+import dev.belay.os.FutureFailures;
 import dev.belay.os.TimeMark;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.file.AccessDeniedException;
 import java.time.Duration;
@@ -15,6 +17,8 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
 
 /**
@@ -25,11 +29,12 @@ final class GuestFiles {
     private static final int MAX_ANSWER_BYTES = 2 << 20;
     private static final int READ_BYTES = 1 << 20;
     private static final int MAX_HEADER_LENGTH = 20;
-    private static final int MAX_NAME_BYTES = 1024;
+
     private static final int EACCES = 13;
     private static final Pattern HEADER = Pattern.compile("(\\d{1,4}) (\\d{1,7})");
     private static final Pattern ENTRY =
-            Pattern.compile("(\\d{1,9}) (\\d{1,18}) (-?\\d{1,12}) (-?\\d{1,19}) ([0-9a-f]*)");
+            Pattern.compile(
+                    "(\\d{1,9}) (\\d{1,18}) (-?\\d{1,12}) (-?\\d{1,19}) ([0-9a-f]{0,2048}) ([0-9a-f]{0,400})");
 
     private final InputStream answers;
     private final OutputStream requests;
@@ -47,8 +52,13 @@ final class GuestFiles {
         UNREADABLE
     }
 
-    /** A file or directory, whose cursor continues the listing after it. */
-    record Entry(String name, int mode, long bytes, Instant modifiedAt, long cursor) {
+    /**
+     * A file or directory, whose cursor continues the listing after it.
+     *
+     * @param detail in a listing, a link's target or a volume's file system
+     */
+    record Entry(
+            String name, int mode, long bytes, Instant modifiedAt, long cursor, String detail) {
         Type type() {
             return switch (GuestPath.isValidName(name) ? mode >> 12 : 0) {
                 case 0 -> Type.UNREADABLE;
@@ -75,13 +85,14 @@ final class GuestFiles {
     }
 
     Entry stat(GuestPath path) throws IOException {
-        var entry = parseEntry(new String(ask("stat", 0, 0, path), US_ASCII).stripTrailing() + " ");
+        var entry = parseEntry(new String(ask("stat", 0, 0, path), US_ASCII).replace("\n", ""));
         return new Entry(
                 path.names().isEmpty() ? "backup" : path.names().getLast(),
                 entry.mode(),
                 entry.bytes(),
                 entry.modifiedAt(),
-                0);
+                0,
+                "");
     }
 
     /** Returns an empty list only at the end of the directory. */
@@ -112,24 +123,37 @@ final class GuestFiles {
     /** Copies a file whose first bytes were already read, which showed that it is readable. */
     void copy(GuestPath path, byte[] firstBytes, long fileBytes, OutputStream out)
             throws IOException {
-        out.write(firstBytes);
-        for (long offset = firstBytes.length; offset < fileBytes; ) {
-            var bytes = read(path, offset, fileBytes);
+        var bytes = firstBytes;
+        for (long offset = bytes.length; offset < fileBytes; offset += bytes.length) {
+            // The guest reads the next piece while this one is sent.
+            long nextOffset = offset;
+            var next = new FutureTask<>(() -> read(path, nextOffset, fileBytes));
+            Thread.startVirtualThread(next);
             out.write(bytes);
-            offset += bytes.length;
+            try {
+                bytes = next.get();
+            } catch (ExecutionException e) {
+                throw new IOException(FutureFailures.unwrap(e).getMessage(), e);
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+                throw new InterruptedIOException("The download was canceled");
+            }
         }
+        out.write(bytes);
     }
 
     private static Entry parseEntry(String line) throws IOException {
         var fields = ENTRY.matcher(line);
         try {
-            if (fields.matches() && fields.group(5).length() <= 2 * MAX_NAME_BYTES) {
+            if (fields.matches()) {
                 return new Entry(
                         GuestPath.escape(HexFormat.of().parseHex(fields.group(5))),
                         Integer.parseInt(fields.group(1)),
                         Long.parseLong(fields.group(2)),
                         Instant.ofEpochSecond(Long.parseLong(fields.group(3))),
-                        Long.parseLong(fields.group(4)));
+                        Long.parseLong(fields.group(4)),
+                        GuestPath.escape(HexFormat.of().parseHex(fields.group(6)))
+                                .replace("%2F", "/"));
             }
         } catch (IllegalArgumentException _) {
             // Reported below, like any other malformed entry.

@@ -12,6 +12,7 @@ import dev.belay.os.FutureFailures;
 import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
@@ -45,8 +46,9 @@ final class RescueGuest {
     private final AtomicInteger userCount = new AtomicInteger();
     private volatile TimeMark usedAt = TimeMark.now();
 
-    /** Where the rescue guest's kernel is, and how this server runs QEMU. */
-    record Machine(QemuSettings settings, String machineType, Path guestDirectory) {}
+    /** Where the rescue guest's kernel is, and how this server runs QEMU and pins backups. */
+    record Machine(
+            QemuSettings settings, String machineType, Path guestDirectory, RemovalGuard guard) {}
 
     RescueGuest(Machine machine, BackupDirectory backup) {
         boot = new IsolatedBoot(machine.settings());
@@ -89,7 +91,8 @@ final class RescueGuest {
     }
 
     private void run(Machine machine, BackupDirectory backup) {
-        try (boot) {
+        try (var _ = machine.guard().pin(backup.path().toString());
+                boot) {
             boot.start(specFor(machine, backup), machine.machineType(), backup);
             try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(boot.agentSocket()))) {
                 var connection =
@@ -103,6 +106,7 @@ final class RescueGuest {
         } catch (IOException | RuntimeException e) {
             files.completeExceptionally(
                     new IOException("Cannot open the backup's file systems: " + e.getMessage(), e));
+            boot.end("it could not start");
         }
     }
 

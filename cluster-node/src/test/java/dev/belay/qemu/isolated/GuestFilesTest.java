@@ -37,7 +37,7 @@ class GuestFilesTest {
     }
 
     private static String file(String name) {
-        return "33188 2 0 1 " + HexFormat.of().formatHex(name.getBytes(UTF_8)) + "\n";
+        return "33188 2 0 1 " + HexFormat.of().formatHex(name.getBytes(UTF_8)) + " \n";
     }
 
     @Test
@@ -50,7 +50,11 @@ class GuestFilesTest {
         var out = new ByteArrayOutputStream();
 
         DirectoryArchive.write(
-                files, DOCS, new GuestFiles.Entry("docs", 040755, 0, Instant.EPOCH, 0), true, out);
+                files,
+                DOCS,
+                new GuestFiles.Entry("docs", 040755, 0, Instant.EPOCH, 0, ""),
+                true,
+                out);
 
         var names = new ArrayList<String>();
         try (var zip = new ZipInputStream(new ByteArrayInputStream(out.toByteArray()))) {
