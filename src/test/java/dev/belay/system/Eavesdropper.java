@@ -35,7 +35,8 @@ final class Eavesdropper {
     /**
      * Starts counting encrypted and plaintext packets between nodes, in an nftables table named
      * "ear". ICMP is not counted, because a booting node sends "port unreachable" in plaintext
-     * until its encrypted tunnel is up.
+     * until its encrypted tunnel is up. Neither is the join port, which has its own TLS, and on
+     * which nodes look for a recovered cluster.
      */
     void startCounting() throws IOException {
         loadRules(
@@ -43,10 +44,18 @@ final class Eavesdropper {
                 add table bridge ear
                 delete table bridge ear
                 table bridge ear {
-                  chain heard {
+                    set flows {
+                        typeof ip saddr . th sport . ip daddr . th dport
+                        flags dynamic
+                        counter
+                    }
+                    chain heard {
                     type filter hook forward priority -400; policy accept;
                     udp sport 7354 udp dport 7354 counter return comment "encrypted"
-                    ip protocol { tcp, udp } counter comment "readable"
+                    tcp sport 7360 return
+                        tcp dport 7360 return
+                        ip protocol { tcp, udp } counter comment "readable"
+                        ip protocol { tcp, udp } add @flows { ip saddr . th sport . ip daddr . th dport }
                   }
                 }
                 """);
@@ -56,13 +65,17 @@ final class Eavesdropper {
         return packetCount("encrypted");
     }
 
-    long plaintextPacketCount() throws IOException {
-        return packetCount("readable");
+    void assertNoPlaintext() throws IOException {
+        assertThat(packetCount("readable")).as("plaintext packets: %s", listTable()).isZero();
+    }
+
+    private String listTable() throws IOException {
+        var process = startInSwitchNamespace("nft", "list", "table", "bridge", "ear");
+        return new String(process.getInputStream().readAllBytes());
     }
 
     private long packetCount(String ruleComment) throws IOException {
-        var process = startInSwitchNamespace("nft", "list", "table", "bridge", "ear");
-        var rules = new String(process.getInputStream().readAllBytes());
+        var rules = listTable();
         return rules.lines()
                 .filter(line -> line.contains('"' + ruleComment + '"'))
                 .flatMap(line -> PACKET_COUNTER.matcher(line).results())

@@ -53,7 +53,7 @@ class TunnelTest {
         assertThat(eavesdropper.encryptedPacketCount())
                 .as("packets that WireGuard encrypted")
                 .isPositive();
-        assertThat(eavesdropper.plaintextPacketCount()).as("plaintext packets").isZero();
+        eavesdropper.assertNoPlaintext();
 
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
@@ -61,9 +61,7 @@ class TunnelTest {
                 .untilAsserted(() ->
                         assertThat(cluster.vm("web").path("protection").asText())
                                 .isEqualTo("PROTECTED"));
-        assertThat(eavesdropper.plaintextPacketCount())
-                .as("plaintext packets after a node has rebooted")
-                .isZero();
+        eavesdropper.assertNoPlaintext();
         cluster.deleteVm("web");
     }
 
@@ -92,7 +90,7 @@ class TunnelTest {
                 .as("epoch of the VM (a failover would increase it)")
                 .isEqualTo(epoch);
         assertThat(guest.appendLineToDisk("line")).isPresent();
-        assertThat(eavesdropper.plaintextPacketCount()).as("plaintext packets").isZero();
+        eavesdropper.assertNoPlaintext();
         cluster.deleteVm("mail");
     }
 
