@@ -21,8 +21,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.DoubleSupplier;
 import java.util.function.Function;
@@ -211,10 +215,17 @@ final class BackupProofBench {
                                 - phaseStarts.getOrDefault("guest to boot", 0L))
                         / 1e9,
                 normalBoot);
-        addRow(
-                "p99 of a guest during / before a test, ms",
-                during.get(during.size() * 99 / 100),
-                before.get(before.size() * 99 / 100));
+        var after = delaysDuring(ECHO_PORT, () -> Await.sleepMillis(QUIET_TIME.toMillis()));
+        long bootAt = phaseStarts.getOrDefault("guest to boot", 0L);
+        double quiet = p99(before.values());
+        addRow("p99 of a guest during / before a test, ms", p99(during.values()), quiet);
+        addRow("  while the backup is verified", p99(during.headMap(bootAt).values()), quiet);
+        addRow("  while its guest runs", p99(during.tailMap(bootAt).values()), quiet);
+        addRow("  after the test", p99(after.values()), quiet);
+    }
+
+    private static double p99(Collection<Double> delays) {
+        return delays.stream().sorted().toList().get(delays.size() * 99 / 100);
     }
 
     private void measureFiles() throws IOException {
@@ -248,7 +259,8 @@ final class BackupProofBench {
 
     /** The guest's writes wait while it is frozen, so the longest one shows the freeze. */
     private void measureFreeze() {
-        DoubleSupplier longestWrite = () -> delaysDuring(APPEND_PORT, this::backUp).getLast();
+        DoubleSupplier longestWrite =
+                () -> Collections.max(delaysDuring(APPEND_PORT, this::backUp).values());
         double mirrored = median(longestWrite);
         lab.post("/api/v1/vms/" + VM + "/protect?level=system");
         lab.awaitLockstep(VM, LockstepTestbed.TIMEOUT);
@@ -259,9 +271,11 @@ final class BackupProofBench {
         return DoubleStream.generate(measurement).limit(REPEATS).sorted().toArray()[REPEATS / 2];
     }
 
-    /** Returns the sorted times, in ms, in which the guest answered lines while the work ran. */
-    private List<Double> delaysDuring(int port, Runnable work) {
-        var delays = new ArrayList<Double>();
+    /**
+     * Returns how many ms each of the guest's answers took, by when it came, while the work ran.
+     */
+    private SortedMap<Long, Double> delaysDuring(int port, Runnable work) {
+        var delays = new TreeMap<Long, Double>();
         try (var socket = new Socket(address, port)) {
             socket.setTcpNoDelay(true);
             socket.setSoTimeout((int) LockstepTestbed.TIMEOUT.toMillis());
@@ -272,13 +286,13 @@ final class BackupProofBench {
                 var sentAt = TimeMark.now();
                 socket.getOutputStream().write("line\n".getBytes(US_ASCII));
                 var _ = answers.readLine();
-                delays.add(sentAt.elapsed().toNanos() / 1e6);
+                delays.put(System.nanoTime(), sentAt.elapsed().toNanos() / 1e6);
             }
             running.join();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return delays.stream().sorted().toList();
+        return delays;
     }
 
     private <T> T request(String method, String vmPath, HttpResponse.BodyHandler<T> handler) {
