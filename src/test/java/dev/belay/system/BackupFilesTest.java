@@ -94,6 +94,8 @@ class BackupFilesTest {
                         "line%0Abreak%1B[2J",
                         "..%5C..%5Cup", "latin%E4", "100%25", "Büro", "link -> /etc/passwd")
                 .doesNotContain("\033");
+        assertThat(cluster.belay("vm files web /system-part1/docs/link"))
+                .contains("link -> /etc/passwd");
         Map.of(
                         "/system-part1/docs/link",
                         "is a link to '/etc/passwd'",

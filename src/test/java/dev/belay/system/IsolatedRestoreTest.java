@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.backup.BackupChain;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
@@ -142,11 +143,19 @@ class IsolatedRestoreTest {
 
     @Test
     void bootsChainWithTpmAndFailsOnceItIsDamaged(@TempDir Path target) throws IOException {
-        var vm = ChecksummedVm.create(cluster, "agent", "{'guestAgent': true, 'tpm': true}");
-        for (int round = 0; round < (IS_DEEP ? 64 : 3); round++) {
-            vm.writeAtRandom(new Random(round));
-            cluster.belay("vm backup agent --keep 100 --to " + target);
+        var vm =
+                ChecksummedVm.create(
+                        cluster, "agent", "{'guestAgent': true, 'tpm': true, 'tags': ['long']}");
+        // Only a job builds the longest chain.
+        cluster.belay("backup target set tape " + target);
+        cluster.belay("backup job set long --target tape --tag long --keep-last 100");
+        for (int length = 1; length < (IS_DEEP ? BackupChain.MAX_LENGTH : 3); length++) {
+            awaitBackups("agent", length);
+            vm.writeAtRandom(new Random(length));
+            cluster.belay("backup job run long");
         }
+        awaitBackups("agent", IS_DEEP ? BackupChain.MAX_LENGTH : 3);
+        cluster.belay("backup job remove long");
 
         assertThat(cluster.belay("backup test agent")).contains("The guest agent answered");
 
@@ -181,6 +190,13 @@ class IsolatedRestoreTest {
         }
         assertNothingLeft();
         cluster.deleteVm("broken");
+    }
+
+    private void awaitBackups(String vm, int count) {
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(lab.get("/api/v1/vms/" + vm + "/backups").orElseThrow())
+                                .hasSize(count));
     }
 
     private static void assertConfinedWithoutTap(ProcessHandle qemu) throws IOException {

@@ -2885,7 +2885,7 @@ components:
         damaged: {type: integer, description: 'How many backups and snapshots of the VM are known to be damaged, whichever job made them'}
         savedRemoved: {type: boolean, description: 'Whether the backup in saved is no longer on record, as after its removal'}
         tested: {allOf: [{$ref: '#/components/schemas/RestoreTest'}], description: 'An unresolved failure of a restore test of this job''s backups, or else their latest pass, or else why they were not tested'}
-        nextTest: {type: string, nullable: true, format: date-time, description: 'When the next restore test is due. Null if the job runs none, or has no backup yet'}
+        nextTest: {type: string, nullable: true, format: date-time, description: 'When the next restore test is due. Null if the job runs none, has no backup of the VM, or is paused'}
     FilePage:
       type: object
       required: [path, entries, next]

@@ -29,7 +29,6 @@ import dev.belay.model.VmName;
 import dev.belay.spec.BackupSettings;
 import dev.belay.spec.ChangePreview;
 import dev.belay.spec.FieldChange;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -340,16 +339,7 @@ public record BackupJobResource(ApiContext api, BackupHistory history, BackupCat
                 history.owners().findByName(vm.name()).map(BackupOwner::damagedCount).orElse(0),
                 history.owners().isRemoved(vm.name(), backups.flatMap(Attempts::lastSuccess)),
                 history.currentRestoreTests(vm).ofSeries(results.job().options().series()).status(),
-                backups.flatMap(Attempts::lastSuccess)
-                        .flatMap(BackupAttempt::directory)
-                        .filter(_ -> results.job().testEveryDays() > 0)
-                        .map(directory ->
-                                history.owners()
-                                        .restoreTestsOf(vm.name())
-                                        .ofSeries(results.job().options().series())
-                                        .nextAt(
-                                                Duration.ofDays(results.job().testEveryDays()),
-                                                directory.replaceFirst(".*/", ""),
-                                                Instant.now())));
+                RestoreTestScheduler.nextTestAt(results, vm, history)
+                        .filter(_ -> !api.state(Singletons.BACKUP_JOBS).isPaused()));
     }
 }

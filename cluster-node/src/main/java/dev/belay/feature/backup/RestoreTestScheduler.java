@@ -48,6 +48,25 @@ final class RestoreTestScheduler {
     /** A VM that a job has backed up, and is to test. */
     private record Subject(
             JobResults results, VmState.Present vm, String newestBackup, RestoreTests tests) {
+        static Optional<Subject> of(JobResults results, VmState.Present vm, BackupHistory history) {
+            var saved =
+                    results.attempts(new JobResults.Step(vm.name(), JobResults.Kind.BACKUP))
+                            .lastSuccess();
+            return saved.flatMap(BackupPlan.BackupAttempt::directory)
+                    .filter(_ ->
+                            results.job().testEveryDays() > 0
+                                    && results.job().covers(vm)
+                                    && !history.owners().isRemoved(vm.name(), saved))
+                    .map(directory ->
+                            new Subject(
+                                    results,
+                                    vm,
+                                    directory,
+                                    history.owners()
+                                            .restoreTestsOf(vm.name())
+                                            .ofSeries(results.job().options().series())));
+        }
+
         Duration interval() {
             return Duration.ofDays(results.job().testEveryDays());
         }
@@ -182,32 +201,24 @@ final class RestoreTestScheduler {
     }
 
     private static List<Subject> subjects(ClusterReader reader, BackupHistory history) {
-        var subjects = new ArrayList<Subject>();
-        for (var results : history.jobs().all()) {
-            for (var vm :
-                    results.job().testEveryDays() > 0 ? reader.vms() : List.<VmState.Present>of()) {
-                var saved =
-                        results.attempts(new JobResults.Step(vm.name(), JobResults.Kind.BACKUP))
-                                .lastSuccess();
-                saved.flatMap(BackupPlan.BackupAttempt::directory)
-                        .filter(_ ->
-                                results.job().covers(vm)
-                                        && !history.owners().isRemoved(vm.name(), saved))
-                        .ifPresent(directory ->
-                                subjects.add(
-                                        new Subject(
-                                                results,
-                                                vm,
-                                                directory,
-                                                history.owners()
-                                                        .restoreTestsOf(vm.name())
-                                                        .ofSeries(
-                                                                results.job()
-                                                                        .options()
-                                                                        .series()))));
-            }
-        }
-        return subjects;
+        return history.jobs().all().stream()
+                .filter(results -> results.job().testEveryDays() > 0)
+                .flatMap(results ->
+                        reader.vms().stream()
+                                .flatMap(vm -> Subject.of(results, vm, history).stream()))
+                .toList();
+    }
+
+    /** Returns when the job tests the VM next, unless the jobs are paused. */
+    static Optional<Instant> nextTestAt(
+            JobResults results, VmState.Present vm, BackupHistory history) {
+        return Subject.of(results, vm, history)
+                .map(subject ->
+                        subject.tests()
+                                .nextAt(
+                                        subject.interval(),
+                                        subject.newestBackup().replaceFirst(".*/", ""),
+                                        Instant.now()));
     }
 
     static List<Concern> concerns(ClusterReader reader, BackupHistory history, Instant now) {

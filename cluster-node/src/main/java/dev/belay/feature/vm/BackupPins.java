@@ -91,21 +91,28 @@ public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
      */
     public Source<ProgressLine, ?> pinWhileStreaming(
             String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
-        var release = hold(directory);
+        var pinId = newPin(directory);
         try {
+            // A stream that is never run must not renew the pin, which then expires.
             return startOperation
                     .get()
-                    .watchTermination((_, termination) ->
-                            termination.whenCompleteAsync(
-                                    (_, _) -> release.run(), Thread::startVirtualThread));
+                    .watchTermination((_, termination) -> {
+                        var release = keepRenewing(pinId, directory);
+                        return termination.whenCompleteAsync(
+                                (_, _) -> release.run(), Thread::startVirtualThread);
+                    });
         } catch (RuntimeException e) {
-            release.run();
+            unpin(pinId);
             throw e;
         }
     }
 
     /** Pins a backup, and renews the pin until the returned action is run. Both block. */
     public Runnable hold(String directory) {
+        return keepRenewing(newPin(directory), directory);
+    }
+
+    private String newPin(String directory) {
         var pinId = UUID.randomUUID().toString();
         try {
             pin(pinId, directory);
@@ -113,6 +120,10 @@ public record BackupPins(EntityRequests entities, ReplyAwaiter replyAwaiter) {
             unpin(pinId);
             throw e;
         }
+        return pinId;
+    }
+
+    private Runnable keepRenewing(String pinId, String directory) {
         var renewal =
                 new PeriodicTask(
                         "backup-pin",

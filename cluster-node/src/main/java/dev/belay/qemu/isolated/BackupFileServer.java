@@ -82,6 +82,11 @@ public final class BackupFileServer {
                         entry.getValue().hasEnded()
                                 && !(entry.getKey().equals(directory)
                                         && entry.getValue().hasFailedToStart()));
+        // Only this method takes permits. A request that is refused must end no guest.
+        if (transfers.availablePermits() == 0) {
+            throw new HypervisorException(
+                    "%d other downloads or listings are running".formatted(MAX_TRANSFERS), true);
+        }
         if (!guests.containsKey(directory) && guests.size() >= MAX_GUESTS) {
             var longestIdle =
                     guests.values().stream()
@@ -94,10 +99,7 @@ public final class BackupFileServer {
             longestIdle.end();
             guests.values().remove(longestIdle);
         }
-        if (!transfers.tryAcquire()) {
-            throw new HypervisorException(
-                    "%d other downloads are running".formatted(MAX_TRANSFERS), true);
-        }
+        transfers.acquireUninterruptibly();
         var guest =
                 guests.computeIfAbsent(
                         directory,
@@ -195,7 +197,11 @@ public final class BackupFileServer {
                                     : 0)
                     .put("modified", entry.modifiedAt().toString())
                     .put("problem", problem.orElse(null))
-                    .put("detail", entry.detail());
+                    .put(
+                            "detail",
+                            !isDirectory && entry.type() == GuestFiles.Type.LINK
+                                    ? targetOfLink(files, path)
+                                    : entry.detail());
         }
         boolean hasMore =
                 isDirectory
@@ -232,13 +238,16 @@ public final class BackupFileServer {
         } else if (entry.type() == GuestFiles.Type.LINK) {
             // NTFS-3G shows a file that Windows keeps elsewhere as a link to "unsupported reparse
             // tag".
-            var target =
-                    GuestPath.escape(files.read(path, 0, MAX_PROBLEM_BYTES)).replace("%2F", "/");
             throw new IOException(
-                    "%s is a link to '%s'. Belay opens only plain files".formatted(path, target));
+                    "%s is a link to '%s'. Belay opens only plain files"
+                            .formatted(path, targetOfLink(files, path)));
         } else {
             throw new IOException(
                     path + " is a device, pipe or socket. Belay opens only plain files");
         }
+    }
+
+    private static String targetOfLink(GuestFiles files, GuestPath link) throws IOException {
+        return GuestPath.escape(files.read(link, 0, MAX_PROBLEM_BYTES)).replace("%2F", "/");
     }
 }

@@ -41,7 +41,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
@@ -68,6 +70,17 @@ public final class IsolatedBoot implements AutoCloseable {
 
     /** Opening a long chain on slow storage takes a while. */
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
+
+    /** Unlike VMs, these end with the node, which must not wait for their watchdogs. */
+    private static final Set<IsolatedBoot> OPEN = ConcurrentHashMap.newKeySet();
+
+    static {
+        Runtime.getRuntime()
+                .addShutdownHook(
+                        Thread.ofPlatform()
+                                .unstarted(() ->
+                                        OPEN.forEach(boot -> boot.end("its node is stopping"))));
+    }
 
     private final QemuSettings settings;
     private final ReplicaFiles files;
@@ -118,6 +131,7 @@ public final class IsolatedBoot implements AutoCloseable {
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         Files.createDirectories(settings.disksDir());
         requireRoom(settings, spec.memoryMiB());
+        OPEN.add(this);
         Threads.daemon("isolated-watchdog").start(this::keepChecking);
         var args =
                 QemuCommand.commonArgs(
@@ -314,6 +328,7 @@ public final class IsolatedBoot implements AutoCloseable {
     @Override
     public void close() {
         end("it was stopped");
+        OPEN.remove(this);
         qmp.ifPresent(QmpClient::close);
         boolean wasInterrupted = Thread.interrupted();
         try {
