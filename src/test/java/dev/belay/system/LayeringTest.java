@@ -66,7 +66,7 @@ class LayeringTest {
     void decisionPackagesDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.decision",
-                "alert capacity drill link shutdown task",
+                "alert capacity drill link shutdown site task",
                 "status",
                 "backup image membership upgrade",
                 "vm",
@@ -107,7 +107,7 @@ class LayeringTest {
     void featuresDependOnlyOnLowerLayers() {
         assertLayers(
                 "dev.belay.feature",
-                "activity adoption alert backup drill encryption history image importing link membership shutdown upgrade",
+                "activity adoption alert backup drill encryption history image importing link membership shutdown site upgrade",
                 "access status",
                 "server vm",
                 ".");
@@ -177,6 +177,7 @@ class LayeringTest {
         assertLayers(
                 "dev.belay.qemu",
                 ". uplink",
+                "site",
                 "pair backup isolated",
                 "lockstep migration",
                 "mirror",

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.Main;
 import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.Singletons;
+import dev.belay.decision.SiteInput;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.LoginProviders;
@@ -23,6 +24,7 @@ import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.site.Sites;
 import dev.belay.decision.task.ClusterTasks;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalEvent;
@@ -70,6 +72,9 @@ class WireNamesTest {
                     AlertReceivers.Input.class,
                     LoginProviders.Input.class,
                     BackupJobs.Input.class,
+                    Sites.Input.class,
+                    SiteInput.class,
+                    SiteInput.Action.class,
                     ClusterShutdown.Input.class,
                     ClusterLinks.Input.class,
                     BackupPlanInput.class,

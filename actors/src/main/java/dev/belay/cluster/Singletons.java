@@ -36,6 +36,7 @@ import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipStateMachine;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.site.Sites;
 import dev.belay.decision.task.ClusterTasks;
 import java.util.List;
 import java.util.Map;
@@ -203,9 +204,25 @@ public final class Singletons {
                             AlertReceivers::apply,
                             state -> state.all().size() + " alert channels");
 
+    public static final Singleton<Sites.Input, Sites.Event, Sites> SITES =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "sites",
+                    Sites.Event.class,
+                    Sites.NONE,
+                    Sites::decide,
+                    Sites::apply,
+                    state -> state.all().size() + " sites");
+
     /** Only admins may read the events of these. */
     public static final List<Singleton<?, ?, ?>> CONFIDENTIAL =
-            List.of(ACCOUNTS, REVOKED_SESSIONS, SECOND_FACTORS, LOGIN_PROVIDERS, ALERT_RECEIVERS);
+            List.of(
+                    ACCOUNTS,
+                    REVOKED_SESSIONS,
+                    SECOND_FACTORS,
+                    LOGIN_PROVIDERS,
+                    ALERT_RECEIVERS,
+                    SITES);
 
     public static final List<Singleton<?, ?, ?>> ALL =
             List.of(
@@ -224,7 +241,8 @@ public final class Singletons {
                     TASKS,
                     SECOND_FACTORS,
                     LOGIN_PROVIDERS,
-                    ALERT_RECEIVERS);
+                    ALERT_RECEIVERS,
+                    SITES);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

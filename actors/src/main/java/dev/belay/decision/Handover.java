@@ -1,6 +1,7 @@
 package dev.belay.decision;
 
 import java.util.List;
+import java.util.Optional;
 
 /**
  * What a VM takes along to another name, beside its specification and its attached disks.
@@ -14,7 +15,8 @@ public record Handover(
         List<Failover> failoverReports,
         CopyHealth copyHealth,
         boolean hasVmRun,
-        boolean wasDeleted) {
+        boolean wasDeleted,
+        Optional<Replication> replication) {
     public Handover {
         detachedDisks = List.copyOf(detachedDisks);
         failoverReports = List.copyOf(failoverReports);

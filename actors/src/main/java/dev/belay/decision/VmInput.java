@@ -108,6 +108,8 @@ public sealed interface VmInput {
     /** A {@link Start} or {@link Stop} that leaves a pending change pending. */
     record KeepHardware(Request request) implements Request {}
 
+    record Site(SiteInput input) implements Request {}
+
     record Start() implements Request {}
 
     /** Starts a stopped VM from the ISO in this CD drive, for one boot. */

@@ -37,6 +37,7 @@ public final class SparseFile {
 
     private static final int O_WRONLY = 1;
     private static final int EOPNOTSUPP = 95;
+    private static final int PUNCH_HOLE_AND_KEEP_SIZE = 3;
     private static final MethodHandle FALLOCATE =
             KernelCall.downcall(
                     "fallocate",
@@ -69,17 +70,31 @@ public final class SparseFile {
      * that.
      */
     public static boolean allocate(Path file, long offset, long length) throws IOException {
+        return fallocate(file, 0, offset, length);
+    }
+
+    private static boolean fallocate(Path file, int mode, long offset, long length)
+            throws IOException {
         return withOpenFile(
                 file,
                 O_WRONLY,
                 (descriptor, callState) -> {
                     int result =
-                            (int) FALLOCATE.invokeExact(callState, descriptor, 0, offset, length);
+                            (int)
+                                    FALLOCATE.invokeExact(
+                                            callState, descriptor, mode, offset, length);
                     if (result != 0 && KernelCall.errno(callState) != EOPNOTSUPP) {
-                        throw ioError("preallocated", file, callState);
+                        throw ioError(mode == 0 ? "preallocated" : "trimmed", file, callState);
                     }
                     return result == 0;
                 });
+    }
+
+    /**
+     * Frees a range, which then reads as zeros. Returns false if the file system cannot do that.
+     */
+    public static boolean punchHole(Path file, long offset, long length) throws IOException {
+        return fallocate(file, PUNCH_HOLE_AND_KEEP_SIZE, offset, length);
     }
 
     /**

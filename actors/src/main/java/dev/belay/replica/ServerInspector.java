@@ -135,6 +135,8 @@ public interface ServerInspector {
 
     IsolatedGuests isolatedGuests();
 
+    SiteOperations sites();
+
     /** Returns whether a backup, snapshot or resize is using the VM's disks on this server. */
     boolean hasRunningDiskJob(VmName vm);
 

@@ -5,6 +5,7 @@ import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
+import dev.belay.decision.site.StandbyStatus;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.FileRequest;
 import dev.belay.model.ListedBackup;
@@ -302,6 +303,36 @@ public final class ServerQueryHandler {
         public void handle(QueryContext context) {
             replyWithChannel(
                     context.inspector().isolatedGuests().readFiles(request), replyTo, context);
+        }
+    }
+
+    public record ServeTransfer(
+            VmName vm,
+            Optional<BackupJob.Disks> disks,
+            String request,
+            ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(
+                    context.inspector().sites().serve(vm, disks, request), replyTo, context);
+        }
+    }
+
+    public record ListStandbys(ActorRef<StandbysListed> replyTo) implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyTo.tell(new StandbysListed(context.inspector().sites().standbys()));
+        }
+    }
+
+    public record StandbysListed(List<StandbyStatus> standbys) implements Response {}
+
+    public record TestStandby(String id, VmSpec spec, ActorRef<ChannelOpened> replyTo)
+            implements ServerNode.Query {
+        @Override
+        public void handle(QueryContext context) {
+            replyWithChannel(context.inspector().sites().test(id, spec), replyTo, context);
         }
     }
 

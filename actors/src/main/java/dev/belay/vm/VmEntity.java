@@ -414,6 +414,7 @@ public final class VmEntity
                     VmInput.ChangeOrDefer _,
                     VmInput.Rename _,
                     VmInput.HandOverDisks _,
+                    VmInput.Site _,
                     VmInput.CompleteRename _,
                     VmInput.Revert _,
                     VmInput.UndoRevert _,

@@ -13,6 +13,7 @@ import dev.belay.cli.drill.DrillCommand;
 import dev.belay.cli.image.ImageCommand;
 import dev.belay.cli.server.ServerCommand;
 import dev.belay.cli.server.SpreadCommand;
+import dev.belay.cli.site.SiteCommand;
 import dev.belay.cli.status.ActivityCommand;
 import dev.belay.cli.status.AlertCommand;
 import dev.belay.cli.status.EventsCommand;
@@ -61,6 +62,7 @@ public final class CliCommands {
                 new DrillCommand(environment),
                 new VmCommand(environment),
                 new BackupCommand(environment),
+                new SiteCommand(environment),
                 new ImageCommand(environment),
                 new ServerCommand(environment),
                 new ClusterCommand(environment),
@@ -93,7 +95,7 @@ public final class CliCommands {
             args.set(0, "server");
         }
         if (args.size() > 1
-                && Set.of("server", "image", "user", "token", "alert", "provider")
+                && Set.of("server", "image", "user", "token", "alert", "provider", "site")
                         .contains(args.getFirst())) {
             args.set(
                     1, Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));

@@ -103,6 +103,13 @@ public final class HostAddress {
                 : validate(text, "set the port in belay.http.port");
     }
 
+    /** An empty string stands for all addresses. */
+    static Optional<String> validateSiteAddress(String text) {
+        return text.isEmpty()
+                ? Optional.empty()
+                : validate(text, "set the port in belay.site.port");
+    }
+
     /** An empty string is valid and disables mail. */
     static Optional<String> validateMailServer(String text) {
         return text.isEmpty()

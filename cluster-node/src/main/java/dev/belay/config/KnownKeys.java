@@ -56,6 +56,7 @@ final class KnownKeys {
         register(SettingType.requiringLowerCaseFor("host|max|qemu64"), "qemu.cpu");
         register(HostAddress::validateListenAddress, "http.address");
         register(SettingType.portOrAuto(), "http.port");
+        register(HostAddress::validateSiteAddress, "site.address");
         register(
                 SettingType.port(),
                 "cluster.port",
@@ -67,6 +68,7 @@ final class KnownKeys {
                 "detour.port",
                 "cluster.join-port",
                 "cluster.link-port",
+                "site.port",
                 "tunnel.port");
         register(SettingType.any(), "tunnel.program");
         register(SettingType.onOrOff(), "tunnel.encrypt", "http.remote", "cluster.power-off");
@@ -99,6 +101,7 @@ final class KnownKeys {
         register(
                 DurationSetting.withMinUnitlessMillis(100),
                 "cluster.look-before-founding",
+                "site.silence-before-takeover",
                 "cluster.version-after");
         register(DurationSetting.withMinUnitlessMillis(100).orOff(), "fencing.after-silence");
         register(DurationSetting.typicallyMinutesOrHours().orOff(), "mirror.compare-interval");

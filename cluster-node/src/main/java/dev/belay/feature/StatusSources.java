@@ -1,6 +1,8 @@
 package dev.belay.feature;
 
 import dev.belay.cluster.liveness.NodeReport;
+import dev.belay.decision.Replication;
+import dev.belay.decision.site.StandbyStatus;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.ServerName;
 import java.util.List;
@@ -18,6 +20,9 @@ public final class StatusSources {
     private final List<Supplier<List<Concern>>> ownConcernSources = new CopyOnWriteArrayList<>();
     private volatile Function<ServerName, Optional<NodeReport>> reportLookup =
             _ -> Optional.empty();
+
+    private volatile Function<Replication, StandbyStatus> standbyLookup =
+            own -> StandbyStatus.unknown(own.id(), "");
 
     public void addConcernSource(Supplier<List<Concern>> source) {
         concernSources.add(source);
@@ -42,5 +47,14 @@ public final class StatusSources {
 
     public Optional<NodeReport> reportOf(ServerName node) {
         return reportLookup.apply(node);
+    }
+
+    public void setStandbyLookup(Function<Replication, StandbyStatus> lookup) {
+        standbyLookup = lookup;
+    }
+
+    /** Returns what this node knows about a VM's standby, at either site. */
+    public StandbyStatus standbyOf(Replication replication) {
+        return standbyLookup.apply(replication);
     }
 }

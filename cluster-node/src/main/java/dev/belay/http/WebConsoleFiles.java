@@ -88,6 +88,7 @@ final class WebConsoleFiles extends AllDirectives {
                     "screen.js",
                     "server.js",
                     "sidebar.js",
+                    "sites.js",
                     "storage.js",
                     "tasks.js",
                     "terminal.js",

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -76,6 +77,27 @@ public final class FileTransfer implements DataChannel {
                     }
                 },
                 CHUNK_BYTES);
+    }
+
+    /**
+     * Sends what the work returns, or why it has failed. Blocks until the receiver has it, or has
+     * gone.
+     */
+    public void sendWhole(Callable<byte[]> work) {
+        try {
+            byte[] content;
+            try {
+                content = work.call();
+            } catch (Exception e) {
+                send(FAILURE, String.valueOf(e.getMessage()));
+                return;
+            }
+            try (var out = begin(new Header("", Optional.of((long) content.length)))) {
+                out.write(content);
+            }
+        } catch (IOException _) {
+            // Nobody waits for it any more.
+        }
     }
 
     public static Header parseHeader(String json) throws IOException {

@@ -8,6 +8,7 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Singleton;
+import dev.belay.decision.SiteInput;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterInput;
@@ -64,7 +65,8 @@ record AdminClient(
         boolean isCreate =
                 request instanceof VmInput.Create
                         || request instanceof VmInput.CreateWithDisks
-                        || request instanceof VmInput.CompleteRename;
+                        || request instanceof VmInput.CompleteRename
+                        || request instanceof VmInput.Site(SiteInput.CreateStandby _);
         return (isCreate ? CompletableFuture.completedFuture(true) : vmNames.hasEverExisted(vm))
                 .thenCompose(shouldSend ->
                         shouldSend

@@ -25,6 +25,7 @@ import dev.belay.feature.link.LinkFeature;
 import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.shutdown.ShutdownFeature;
+import dev.belay.feature.site.SiteFeature;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.feature.upgrade.LowestVersionGuard;
@@ -41,6 +42,7 @@ import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.link.LocalLinks;
 import dev.belay.os.PeriodicTask;
 import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.site.Standbys;
 import dev.belay.tunnel.Tunnel;
 import java.util.ArrayList;
 import java.util.List;
@@ -79,6 +81,7 @@ final class Features {
             LocalLinks links,
             DrillRunner.DrillActorGateway drills,
             Optional<BulkQueue> bulkQueue,
+            Optional<Standbys> standbys,
             Consumer<Boolean> accountsListener,
             LowestVersionGate versionGate,
             IntConsumer versionRecorder,
@@ -137,6 +140,7 @@ final class Features {
         addAndStartAfterCatchUp(ActivityFeature.of(node, dependencies.feed()));
         addAndStartAfterCatchUp(DrillFeature.of(node, dependencies.drills()));
         addAndStartAfterCatchUp(BackupFeature.of(node));
+        addAndStartAfterCatchUp(SiteFeature.of(node, dependencies.standbys()));
         addAndStartAfterCatchUp(ShutdownFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
         addAndStartAfterCatchUp(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));

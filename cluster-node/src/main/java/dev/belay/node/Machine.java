@@ -12,9 +12,11 @@ import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.TapNames;
+import dev.belay.qemu.site.Standbys;
 import dev.belay.qemu.uplink.KernelUplinks;
 import dev.belay.replica.Hypervisor;
 import dev.belay.server.Uplinks;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
@@ -24,10 +26,13 @@ import java.util.function.Supplier;
  * @param bulkQueue the queue for long-running disk operations
  */
 public record Machine(
-        Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory, BulkQueue bulkQueue) {
+        Hypervisor hypervisor,
+        Supplier<Uplinks> uplinksFactory,
+        BulkQueue bulkQueue,
+        Optional<Standbys> standbys) {
     /** Creates a machine with a new {@link BulkQueue}, which is not shared with the hypervisor. */
     public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory) {
-        this(hypervisor, uplinksFactory, new BulkQueue());
+        this(hypervisor, uplinksFactory, new BulkQueue(), Optional.empty());
     }
 
     /**
@@ -58,7 +63,8 @@ public record Machine(
                                         settings.isEnabled("detour.allowed")),
                                 qemu::announceGuests,
                                 Threads.daemon("uplinks").factory()),
-                qemu.bulkQueue());
+                qemu.bulkQueue(),
+                Optional.of(qemu.standbys()));
     }
 
     /**

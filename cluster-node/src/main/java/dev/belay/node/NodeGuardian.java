@@ -19,6 +19,7 @@ import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.network.KernelIsolation;
+import dev.belay.qemu.site.Standbys;
 import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairHeartbeats;
@@ -68,7 +69,8 @@ final class NodeGuardian {
             IncarnationFile incarnationFile,
             EpochFloorStore epochFloors,
             Uplinks uplinks,
-            BulkQueue bulkQueue) {}
+            BulkQueue bulkQueue,
+            Optional<Standbys> standbys) {}
 
     private static final Duration UPLINK_POLL_INTERVAL = Duration.ofSeconds(1);
 

@@ -401,7 +401,8 @@ public final class RunningNode {
                 incarnationFile,
                 epochFloors,
                 machine.uplinksFactory().get(),
-                machine.bulkQueue());
+                machine.bulkQueue(),
+                machine.standbys());
     }
 
     private static Incarnation incarnationToRenew(
@@ -660,6 +661,7 @@ public final class RunningNode {
                         links,
                         wiring.drillActorGateway(),
                         serverServices.map(ServerServices::bulkQueue),
+                        serverServices.flatMap(ServerServices::standbys),
                         accountsListener,
                         versionGate,
                         version -> recordClusterVersion(settings, version),

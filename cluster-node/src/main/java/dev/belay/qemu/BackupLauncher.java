@@ -18,12 +18,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Starts backups on this server. Only one backup per VM can run at a time, because concurrent
@@ -140,12 +138,12 @@ final class BackupLauncher {
                             preparation.finish();
                             lockDisks(vm);
                             hasDisks.set(true);
-                            return switch (job.disks()) {
-                                case BackupJob.DisksInUse(var replicaId) ->
-                                        sourceForRunningVm(replicaId, releaseDisks);
-                                case BackupJob.OfflineDisks disks ->
-                                        sourceForStoppedVm(disks, releaseDisks);
-                            };
+                            if (!context.siteSessions().endAndAwait(vm)) {
+                                throw new HypervisorException(
+                                        "a transfer to another site is still ending; try again in a moment",
+                                        true);
+                            }
+                            return locate(job.disks(), releaseDisks);
                         },
                         context.bulkQueue(),
                         context.backups().removalGuard(),
@@ -155,13 +153,20 @@ final class BackupLauncher {
         return backup.progressChannel();
     }
 
+    BackupSource locate(BackupJob.Disks disks, Runnable releaseDisks) throws IOException {
+        return switch (disks) {
+            case BackupJob.DisksInUse(var replicaId) -> sourceForRunningVm(replicaId, releaseDisks);
+            case BackupJob.OfflineDisks offline -> sourceForStoppedVm(offline, releaseDisks);
+        };
+    }
+
     private BackupSource sourceForRunningVm(ReplicaId replicaId, Runnable releaseDisks)
             throws IOException {
         var replica =
                 context.replicas()
                         .find(replicaId)
                         .filter(Replica::isRunning)
-                        .orElseThrow(() -> startingOrStoppingError(replicaId.vm()));
+                        .orElseThrow(() -> StoppedVmFiles.startingOrStoppingError(replicaId.vm()));
         BackupParameters.unsupportedReason(replica.spec())
                 .ifPresent(reason -> {
                     throw new HypervisorException(reason, false);
@@ -176,38 +181,16 @@ final class BackupLauncher {
 
     private BackupSource sourceForStoppedVm(BackupJob.OfflineDisks disks, Runnable releaseDisks)
             throws IOException {
-        var source = new AtomicReference<BackupSource>();
-        var _ =
-                context.workQueue()
-                        .tryRunExclusively(
-                                WORK_QUEUE_TIMEOUT,
-                                disks.vm(),
-                                () -> {
-                                    if (context.replicas().all().stream()
-                                            .noneMatch(replica ->
-                                                    replica.replicaId().vm().equals(disks.vm())
-                                                            && replica.isConsideredRunning())) {
-                                        source.set(
-                                                new OfflineSource(
-                                                        context.diskCopies()
-                                                                .prepareOfflineFiles(
-                                                                        disks.spec(),
-                                                                        disks.diskHistory()),
-                                                        disks.spec().priority(),
-                                                        releaseDisks));
-                                    }
-                                });
         var mirroredDisks =
-                Optional.ofNullable(source.get())
-                        .orElseThrow(() -> startingOrStoppingError(disks.vm()));
+                context.stoppedVmFiles()
+                        .use(
+                                disks,
+                                files ->
+                                        new OfflineSource(
+                                                files, disks.spec().priority(), releaseDisks));
         return disks.spec().hasWritableSharedDisk()
                 ? new OfflineSharedSource(context.settings(), disks.spec(), mirroredDisks)
                 : mirroredDisks;
-    }
-
-    private static HypervisorException startingOrStoppingError(VmName vm) {
-        return new HypervisorException(
-                "'%s' is starting or stopping; try again in a moment".formatted(vm), true);
     }
 
     /**

@@ -5,10 +5,13 @@ import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.site.SourceSessions;
+import dev.belay.qemu.site.Standbys;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -37,7 +40,10 @@ record HypervisorContext(
         LocalBackupStore backups,
         LocalImageStore images,
         Confinement confinement,
-        QemuIsolatedGuests isolatedGuests) {
+        QemuIsolatedGuests isolatedGuests,
+        StoppedVmFiles stoppedVmFiles,
+        SourceSessions siteSessions,
+        Standbys standbys) {
     static HypervisorContext of(QemuSettings settings, PeerQemuBuilds peerBuilds) {
         var tapNames = TapNames.of(settings);
         var packetFilter = new PacketFilter(tapNames.filterTableName(), settings.killBudget());
@@ -50,6 +56,9 @@ record HypervisorContext(
         var backups =
                 new LocalBackupStore(
                         QueuedCopyTracker.admissionControl(bulkQueue, 0, "backup verifications"));
+        var workQueue = new VmWorkQueue();
+        var stoppedVmFiles =
+                new StoppedVmFiles(workQueue, replicas, diskCopies, ImportedDisks.of(settings));
         return new HypervisorContext(
                 settings,
                 configuredInstallation,
@@ -59,7 +68,7 @@ record HypervisorContext(
                 diskCopies,
                 new ReplicaCleaner(packetFilter, diskCopies, settings),
                 new GrantedLeases(settings.killBudget()),
-                new VmWorkQueue(),
+                workQueue,
                 bulkQueue,
                 replicas,
                 new QemuInstallations(configuredInstallation, peerBuilds, replicas),
@@ -68,6 +77,9 @@ record HypervisorContext(
                 backups,
                 images,
                 confinement,
-                new QemuIsolatedGuests(configuredInstallation, confinement, images, backups));
+                new QemuIsolatedGuests(configuredInstallation, confinement, images, backups),
+                stoppedVmFiles,
+                new SourceSessions(settings),
+                new Standbys(settings, disks -> stoppedVmFiles.use(disks, files -> files)));
     }
 }

@@ -10,6 +10,7 @@ import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.Takeover;
 import dev.belay.qemu.runtime.ReplicaLogRotator;
+import dev.belay.qemu.site.Standbys;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairOperations;
 import dev.belay.replica.PairRole;
@@ -86,6 +87,10 @@ public final class QemuHypervisor implements AutoCloseable {
     /** Returns the queue that limits concurrent large transfers, such as backups and disk syncs. */
     public BulkQueue bulkQueue() {
         return context.bulkQueue();
+    }
+
+    public Standbys standbys() {
+        return context.standbys();
     }
 
     Replicas replicas() {

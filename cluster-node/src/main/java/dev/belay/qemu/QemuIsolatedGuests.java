@@ -13,6 +13,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.isolated.BackupFileServer;
 import dev.belay.qemu.isolated.IsolatedBoot;
 import dev.belay.qemu.isolated.RestoreTestRun;
+import dev.belay.qemu.isolated.SavedDisks;
 import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.IsolatedGuests;
@@ -60,7 +61,16 @@ final class QemuIsolatedGuests implements IsolatedGuests {
     }
 
     @Override
-    public CompletionStage<DataChannel> test(String directory, VmSpec requestedSpec) {
+    public CompletionStage<DataChannel> test(String directory, VmSpec spec) {
+        return test(spec, _ -> SavedDisks.of(new BackupDirectory(Path.of(directory))));
+    }
+
+    /** Opens the disks for a boot, which it may end. */
+    interface DiskOpener {
+        SavedDisks open(IsolatedBoot boot) throws IOException;
+    }
+
+    CompletionStage<DataChannel> test(VmSpec requestedSpec, DiskOpener opener) {
         return VmWorkQueue.runInBackground(
                 "prepare a restore test",
                 () -> {
@@ -78,7 +88,7 @@ final class QemuIsolatedGuests implements IsolatedGuests {
                             new ProgressJob(
                                     "restore test of " + spec.name(),
                                     job -> {
-                                        var verdict = runTest(settings, spec, directory, job);
+                                        var verdict = runTest(settings, spec, opener, job);
                                         job.send(
                                                 ProgressLine.succeeded(
                                                         Map.of(
@@ -91,17 +101,16 @@ final class QemuIsolatedGuests implements IsolatedGuests {
     }
 
     private RestoreTestRun.Verdict runTest(
-            QemuSettings settings, VmSpec spec, String directory, ProgressJob job)
+            QemuSettings settings, VmSpec spec, DiskOpener opener, ProgressJob job)
             throws IOException {
         var boot = new IsolatedBoot(settings);
         if (runningTest.getAndUpdate(other -> other.or(() -> Optional.of(boot))).isPresent()) {
             throw busy();
         }
-        try (boot) {
+        try (var disks = opener.open(boot);
+                boot) {
             return new RestoreTestRun(boot, spec, job)
-                    .run(
-                            installation.machineType(spec.firmware()),
-                            new BackupDirectory(Path.of(directory)));
+                    .run(installation.machineType(spec.firmware()), disks);
         } finally {
             runningTest.set(Optional.empty());
         }

@@ -210,6 +210,10 @@ final class QemuReplicas implements Replicas {
                         "resize the disks of " + replicaId,
                         replicaId.vm(),
                         () -> {
+                            if (!context.siteSessions().endAndAwait(replicaId.vm())) {
+                                throw new HypervisorException(
+                                        "A transfer to another site is still ending.", false);
+                            }
                             var replica =
                                     context.replicas()
                                             .find(replicaId)

@@ -47,6 +47,7 @@ import dev.belay.replica.LockstepStatistics;
 import dev.belay.replica.ServerInspector;
 import dev.belay.replica.SharedDiskCopy;
 import dev.belay.replica.SharedDiskProbe;
+import dev.belay.replica.SiteOperations;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -414,6 +415,11 @@ final class QemuServerInspector implements ServerInspector {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    @Override
+    public SiteOperations sites() {
+        return new QemuSiteOperations(context, backupLauncher);
     }
 
     @Override

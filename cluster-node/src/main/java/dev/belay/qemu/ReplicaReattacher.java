@@ -161,7 +161,10 @@ final class ReplicaReattacher {
                     // process exited.
                     Backup.removeStaleSnapshot(
                             replica,
-                            () -> context.vmsInBackupOrResize().contains(replica.replicaId().vm()));
+                            () ->
+                                    context.vmsInBackupOrResize().contains(replica.replicaId().vm())
+                                            || context.siteSessions()
+                                                    .isReading(replica.replicaId().vm()));
                 });
         return Optional.of(replica.status());
     }

@@ -44,7 +44,7 @@ public final class SpecFields {
      */
     public static final List<String> STATUS_FIELDS =
             List.of(
-                    "name desired state protection primary secondary movingTo progress transfer turn lockstep epoch explanation trouble current address failovers failures deleting diskCopies spec pending declined healthState warnings"
+                    "name desired state protection primary secondary movingTo progress transfer turn lockstep epoch explanation trouble current address failovers failures deleting diskCopies spec pending declined healthState standbyOf warnings"
                             .split(" "));
 
     private SpecFields() {}

@@ -101,6 +101,28 @@ public final class SelfSignedCertificate {
         }
     }
 
+    /** Returns a new key and certificate as text, for a cluster whose peers pin it. */
+    public static String createPinned(Instant now) {
+        try {
+            var bytes = new ByteArrayOutputStream();
+            createKeyStore("site", "site", now).store(bytes, new char[0]);
+            return Base64.getEncoder().encodeToString(bytes.toByteArray());
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalStateException("Cannot create a certificate", e);
+        }
+    }
+
+    /** Reads what {@link #createPinned} has returned. A pinned certificate never expires. */
+    public static SelfSignedCertificate ofPinned(String text) {
+        try {
+            var store = KeyStore.getInstance("PKCS12");
+            store.load(new ByteArrayInputStream(Base64.getDecoder().decode(text)), new char[0]);
+            return new SelfSignedCertificate(store);
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalStateException("Cannot read the site's certificate", e);
+        }
+    }
+
     private static boolean isValidBeyondRenewalMargin(KeyStore store, Instant now)
             throws GeneralSecurityException {
         return store.getCertificate(ALIAS) instanceof X509Certificate certificate

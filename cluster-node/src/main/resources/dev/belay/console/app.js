@@ -19,6 +19,7 @@ import { remedyFor } from './remedies.js';
 import * as screen from './screen.js';
 import * as server from './server.js';
 import { sidebar } from './sidebar.js';
+import * as sites from './sites.js';
 import * as storage from './storage.js';
 import * as terminal from './terminal.js';
 import { setUpButton } from './totp.js';
@@ -30,7 +31,7 @@ import { time } from './words.js';
 
 useRemedies(remedyFor);
 
-const pages = { '': overview, activity, admin, backups, files, import: importing, new: newVm, nodes, storage, vm, vms, screen, server, terminal, 'what-if': whatIf };
+const pages = { '': overview, activity, admin, backups, files, import: importing, new: newVm, nodes, storage, vm, vms, screen, server, sites, terminal, 'what-if': whatIf };
 
 /** What the address asks for: a page, the name of a VM or node, and a tab. */
 function asked() {

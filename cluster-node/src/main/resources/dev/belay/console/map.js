@@ -28,7 +28,7 @@ function showMore() {
 const rank = (vm, { tone }) => (tone === 'quiet' ? order.length : order.indexOf(vm.condition));
 
 export const said = (vm) => {
-  const condition = conditions[vm.condition];
+  const condition = vm.standby && vm.condition === 'OFF' ? { ...conditions.OFF, word: 'a standby' } : conditions[vm.condition];
   return vm.percent === null ? condition : { ...condition, word: `${condition.word}, ${vm.percent}%` };
 };
 

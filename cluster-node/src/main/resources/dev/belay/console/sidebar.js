@@ -18,7 +18,7 @@ export function sidebar(answers, { page, connection, logout }) {
   const { overview, me } = answers ?? {};
   const entries = [
     ['', 'Overview'], ['vms', 'Virtual machines'], ['nodes', 'Nodes'], [`what-if/${overview?.nodes[0]?.name ?? ''}`, 'What if'],
-    ['storage', 'Storage'], ['backups', 'Backups'], ['activity', 'Activity'], ['admin', 'Administration'],
+    ['storage', 'Storage'], ['backups', 'Backups'], ['sites', 'Sites'], ['activity', 'Activity'], ['admin', 'Administration'],
   ];
   return html`<header>
     <a class="brand" href="#/"><img src="console/icon.svg" alt="" width="22" height="22"> Belay</a>

@@ -5,7 +5,7 @@
  * @typedef {{name: string, role: string, vms: string[], end: ?string, totp: boolean, totpRequired: boolean, files?: boolean}} Session
  * @typedef {{name: string, role: string, state: string, api: string, memoryMiB: ?number, freeMiB: ?number, vms: number, voter: boolean, reachable: boolean}} NodeLine
  * @typedef {{name: string, level: string, condition: string, primary: ?string, secondary: ?string, percent: ?number, tags: string[],
- *   address: ?string, cpus: number, memoryMiB: number, guestAgent: boolean, pending: boolean}} VmLine
+ *   address: ?string, cpus: number, memoryMiB: number, guestAgent: boolean, pending: boolean, standby: boolean}} VmLine
  * @typedef {{node: string, nodes: NodeLine[], vms: VmLine[], status: {health: string, act: boolean, concerns: {id: string, todo: string}[]}}} Overview
  * @typedef {{overview: Overview, me: Session, name: string, tab: string}} Page
  * @typedef {{name: string, kind: string, sizeMiB: number, bus: string, path?: ?string}} Disk

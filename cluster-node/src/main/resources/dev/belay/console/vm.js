@@ -10,15 +10,17 @@ import { html, nothing } from './lit-html.js';
 import { load } from './load.js';
 import { map, said } from './map.js';
 import { preview } from './preview.js';
+import { deleteStandby, replicationItem } from './sites.js';
 import { timeline } from './timeline.js';
 import { item, items, mayOrder } from './ui.js';
 import { actionBar } from './vm-actions.js';
 import { bytes, gib, levels, plural, seconds, time } from './words.js';
 import { yamlEditor } from './yaml-editor.js';
 /** @import { Plan } from './backups.js' */
+/** @import { Replication } from './sites.js' */
 /** @import { DiskCopies, Page, Task, Vm, VmLine } from './types.js' */
 
-/** @typedef {Page & {vm: Vm, failovers: ?object[], tasks: Task[], plans: Plan[]}} VmPage */
+/** @typedef {Page & {vm: Vm, failovers: ?object[], tasks: Task[], plans: Plan[], replications: Replication[]}} VmPage */
 
 /** @type {[string, string, (page: VmPage, line: VmLine) => unknown][]} */
 const TABS = [
@@ -32,7 +34,7 @@ const TABS = [
 
 export const needs = (/** @type {string} */ name) => {
   const path = `vms/${encodeURIComponent(name)}`;
-  return { vm: path, failovers: `${path}/failovers`, tasks: 'tasks', plans: 'backups' };
+  return { vm: path, failovers: `${path}/failovers`, tasks: 'tasks', plans: 'backups', replications: 'replications' };
 };
 
 export function view(/** @type {VmPage} */ page) {
@@ -41,10 +43,13 @@ export function view(/** @type {VmPage} */ page) {
   if (!vm || !line) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   const { sign, word, tone } = vm.diskCopies?.differingBytes && line.condition === 'PROTECTED'
     ? { sign: '!', word: 'running on disk copies that differ', tone: 'warn' } : said(line);
+  const replication = page.replications.find((each) => each.name === name);
+  const remove = vm.state === 'Stopped' ? deleteButton(vm, me, plans) : nothing;
   const [shown, , content] = TABS.find(([id]) => id === tab) ?? TABS[0];
   return html`
-    ${headline(tone, sign, `${name} is ${word}`, vm.state === 'Stopped' ? vm.explanation.replace(/ Start it with: .*/, '') : explain(vm.explanation))}
-    ${actionBar(vm, overview, me, { edit: html`${change(vm)} ${healthCheck(vm)}`, remove: vm.state === 'Stopped' ? deleteButton(vm, me, plans) : nothing })}
+    ${headline(tone, sign, `${name} is ${word}`, vm.state === 'Stopped' ? vm.explanation.replace(/ (Start it with|For its age): .*/, '') : explain(vm.explanation))}
+    ${line.standby ? html`<div class="actions">${me.role === 'ADMIN' ? deleteStandby(name) : nothing}</div>` : actionBar(vm, overview, me, { edit: html`${change(vm)} ${healthCheck(vm)}`, remove })}
+    ${replication ? items([replicationItem(replication, me)], '') : nothing}
     ${pendingChanges(vm, me)}
     <nav class="tabs" aria-label="Pages of this VM">${TABS.map(([id, label]) => html`
       <a href="#/vm/${name}/${id}" aria-current=${id === shown ? 'page' : nothing}>${label}</a>`)}</nav>

@@ -21,6 +21,7 @@ tags:
   - name: VMs
   - name: servers
   - name: cluster
+  - name: sites
   - name: access
   - name: node
 paths:
@@ -673,6 +674,225 @@ paths:
         '200': {description: The whole list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupTarget'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /sites:
+    get:
+      tags: [sites]
+      operationId: listSites
+      x-role: viewer
+      summary: List the other sites
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Site'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /sites/{name}:
+    parameters: [{name: name, in: path, required: true, description: What this cluster calls the other site, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    put:
+      tags: [sites]
+      operationId: setSite
+      x-role: admin
+      summary: Accept another site's invitation, or change a site's settings
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SiteSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/SiteSettings'}}
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Site'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [sites]
+      operationId: removeSite
+      x-role: admin
+      summary: End the pairing with a site. Its standbys here are kept
+      parameters:
+        - {name: force, in: query, description: 'Confirm that the site runs none of the VMs that it shares with this one', schema: {type: boolean, default: false}}
+      responses:
+        '204': {description: Removed}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /sites/{name}/invitation:
+    parameters: [{name: name, in: path, required: true, description: What this cluster calls the other site, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    post:
+      tags: [sites]
+      operationId: inviteSite
+      x-role: admin
+      summary: Create an invitation for another site
+      description: >-
+        It is valid once, for a day. For a site that is already paired, accepting it replaces the token.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SiteSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/SiteSettings'}}
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/SiteInvitation'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /sites/{name}/takeover:
+    parameters: [{name: name, in: path, required: true, description: What this cluster calls the other site, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    post:
+      tags: [sites]
+      operationId: takeOverSite
+      x-role: admin
+      summary: Take over all of a site's VMs that have a standby here
+      parameters:
+        - {name: sourceIsOff, in: query, description: 'Confirm that all servers of the source are powered off, and start from the newest point. If that is false, the VM runs twice', schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/previewOnly'}
+      responses:
+        '200': {description: The result of a dry run, content: {application/json: {schema: {$ref: '#/components/schemas/Takeover'}}}}
+        '202': {description: Begun. Follow each role in GET /replications, content: {application/json: {schema: {$ref: '#/components/schemas/Takeover'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /sites/{name}/what-if:
+    parameters: [{name: name, in: path, required: true, description: What this cluster calls the other site, schema: {type: string, pattern: '^[a-z0-9][a-z0-9-]{0,30}$'}}]
+    get:
+      tags: [sites]
+      operationId: forecastSiteLoss
+      x-role: viewer
+      summary: Predict what the loss of a site would mean now
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/SiteForecast'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Failure'}
+  /replications:
+    get:
+      tags: [sites]
+      operationId: listReplications
+      x-role: viewer
+      summary: List the VMs that this site shares with others
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Replication'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /replications/{name}:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    put:
+      tags: [sites]
+      operationId: setReplication
+      x-role: operator
+      summary: Replicate a VM to another site, or change the interval
+      parameters:
+        - {$ref: '#/components/parameters/previewOnly'}
+        - {$ref: '#/components/parameters/ifMatch'}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/ReplicationSettings'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/ReplicationSettings'}}
+      responses:
+        '200': {description: 'The replication, or the result of a dry run', content: {application/json: {schema: {oneOf: [{$ref: '#/components/schemas/Replication'}, {$ref: '#/components/schemas/ChangePreview'}]}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [sites]
+      operationId: stopReplication
+      x-role: operator
+      summary: Stop replicating a VM. Its standby is kept
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Replication'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /replications/{name}/test:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [sites]
+      operationId: testStandby
+      x-role: operator
+      summary: Boot a standby's newest point in isolation
+      description: >-
+        The last line is done only if the test passed, and an error otherwise.
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/RestoreTestStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /replications/{name}/takeover:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [sites]
+      operationId: takeOverVm
+      x-role: admin
+      summary: Take over a VM whose standby is here
+      parameters:
+        - {name: sourceIsOff, in: query, description: 'Confirm that all servers of the source are powered off, and start from the newest point. If that is false, the VM runs twice', schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/previewOnly'}
+      responses:
+        '200': {description: The result of a dry run, content: {application/json: {schema: {$ref: '#/components/schemas/Takeover'}}}}
+        '202': {description: Begun. Follow each role in GET /replications, content: {application/json: {schema: {$ref: '#/components/schemas/Takeover'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [sites]
+      operationId: cancelTakeover
+      x-role: admin
+      summary: Cancel a takeover, at either site
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Replication'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /replications/{name}/claim:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [sites]
+      operationId: claimVm
+      x-role: admin
+      summary: Confirm that the other site has not taken over a VM that waits for its answer
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Replication'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
@@ -2886,6 +3106,79 @@ components:
         savedRemoved: {type: boolean, description: 'Whether the backup in saved is no longer on record, as after its removal'}
         tested: {allOf: [{$ref: '#/components/schemas/RestoreTest'}], description: 'An unresolved failure of a restore test of this job''s backups, or else their latest pass, or else why they were not tested'}
         nextTest: {type: string, nullable: true, format: date-time, description: 'When the next restore test is due. Null if the job runs none, has no backup of the VM, or is paused'}
+    Site:
+      type: object
+      required: [name, paired, addresses, ownAddresses, networks, files, limitMbit, contactAt, problem]
+      properties:
+        name: {type: string}
+        paired: {type: boolean, description: False until the invitation is accepted}
+        addresses: {type: array, items: {type: string}}
+        ownAddresses: {type: array, items: {type: string}, description: Where that site reaches this one}
+        networks: {type: array, items: {type: string}}
+        files: {type: array, items: {type: string}}
+        limitMbit: {type: integer, format: int32}
+        contactAt: {type: string, nullable: true, format: date-time, description: When it last answered this node}
+        problem: {type: string, description: 'Why it does not answer, or empty'}
+    SiteSettings:
+      type: object
+      description: A field that is missing keeps its value.
+      properties:
+        invitation: {type: string, description: Only for PUT}
+        networks: {type: array, maxItems: 32, items: {type: string}, description: 'Bridges as HERE=THERE, each with an optional :VLAN'}
+        files: {type: array, maxItems: 32, items: {type: string}, description: 'Files or directories that standbys may use, as PATH or HERE=THERE'}
+        limitMbit: {type: integer, format: int32, minimum: 0, maximum: 1000000, description: 0 for no limit}
+        ownAddresses: {type: array, maxItems: 32, items: {type: string}, description: 'Where that site reaches this one, as HOST or HOST:PORT. If empty, at every node'}
+    SiteForecast:
+      type: object
+      required: [sentence, vms, warnings]
+      properties:
+        sentence: {type: string}
+        vms: {type: array, items: {$ref: '#/components/schemas/SiteOutcome'}}
+        warnings: {type: array, items: {type: string}, description: Why VMs that can be taken over would have to wait}
+    SiteOutcome:
+      type: object
+      required: [vm, recoverable, explanation]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        recoverable: {type: boolean, description: 'False if the lost site runs the VM, and its standby cannot be taken over'}
+        explanation: {type: string}
+    SiteInvitation:
+      type: object
+      required: [invitation, expires]
+      properties:
+        invitation: {type: string}
+        expires: {type: string, format: date-time}
+    ReplicationSettings:
+      type: object
+      required: [to]
+      properties:
+        to: {type: string, description: A site}
+        everySeconds: {type: integer, format: int32, minimum: 5, maximum: 604800, default: 300}
+    Replication:
+      type: object
+      required: [name, site, role, term, everySeconds, server, pointAt, ageSeconds, tooOld, percent, problem, takeoverFailure, waitsForSite, lastBytes, lastMillis]
+      properties:
+        name: {$ref: '#/components/schemas/VmName'}
+        site: {type: string, description: The other site}
+        role: {type: string, enum: [SOURCE, RELEASING, RETIRING, STANDBY, TAKING_OVER], description: This site owns the VM in the first two}
+        term: {type: integer, format: int64, description: Every takeover raises it}
+        everySeconds: {type: integer, format: int32, description: 0 if the source has stopped the replication}
+        server: {type: string, nullable: true, description: 'Where the standby is, if it is at this site'}
+        pointAt: {type: string, nullable: true, format: date-time, description: The time that the standby's newest whole point shows}
+        ageSeconds: {type: integer, nullable: true, format: int64}
+        tooOld: {type: boolean}
+        percent: {type: integer, nullable: true, format: int32, description: The progress of a running transfer}
+        problem: {type: string, description: 'Why the standby is not being updated or could not start, or empty'}
+        takeoverFailure: {type: string, description: 'Why the last takeover was given up, or empty'}
+        waitsForSite: {type: boolean, description: Whether the VM cannot start until the other site answers}
+        lastBytes: {type: integer, format: int64, description: 'What the last transfer sent in both directions. 0 at the source'}
+        lastMillis: {type: integer, format: int64, description: 'How long it took. 0 at the source'}
+    Takeover:
+      type: object
+      required: [vms, warnings]
+      properties:
+        vms: {type: array, items: {$ref: '#/components/schemas/Replication'}, description: In their start order}
+        warnings: {type: array, items: {type: string}}
     FilePage:
       type: object
       required: [path, entries, next]
@@ -3267,6 +3560,7 @@ components:
         primary: {type: string, nullable: true, description: 'The server that runs the VM. Null if there is none, or it is unknown'}
         secondary: {type: string, nullable: true, description: 'The server that runs the lockstep secondary or holds the disk mirror, or is syncing to do so'}
         declined: {type: string, description: 'Why the last memory copy for lockstep or a migration was given up. Omitted if it was not'}
+        standbyOf: {type: string, description: 'The site that owns the VM. Omitted unless this is its standby'}
         healthState: {type: string, enum: [BOOTING, PASSING, FAILING], description: Omitted unless the VM runs and the state of its health check is known}
         movingTo: {type: string, nullable: true, description: 'The target of a requested live migration, or null'}
         progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: 'Sync progress, in state Raising'}
@@ -3596,7 +3890,7 @@ components:
         reachable: {type: boolean}
     VmLine:
       type: object
-      required: [name, level, condition, primary, secondary, lockstep, percent, tags, address, cpus, memoryMiB, guestAgent, pending]
+      required: [name, level, condition, primary, secondary, lockstep, percent, tags, address, cpus, memoryMiB, guestAgent, pending, standby]
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM]}
@@ -3611,6 +3905,7 @@ components:
         memoryMiB: {type: integer, format: int32}
         guestAgent: {type: boolean}
         pending: {type: boolean, description: Whether changes wait for the next start}
+        standby: {type: boolean, description: Whether another site owns the VM}
     Passage:
       type: object
       description: 'A failover, migration or local restart of one VM'
@@ -3649,7 +3944,7 @@ components:
       required: [id, kind, urgency, since, title, why, todo, down, unprotected, planned]
       properties:
         id: {type: string, description: Stable for as long as the problem lasts}
-        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM, ALERTS]}
+        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM, ALERTS, SITE]}
         urgency: {type: string, enum: [NOW, SOON, NONE], description: 'NOW: VMs stay down until you act. SOON: act before the next failure. NONE: the condition is intentional or recovers automatically'}
         since: {type: string, format: date-time, nullable: true, description: Null if unknown}
         title: {type: string}

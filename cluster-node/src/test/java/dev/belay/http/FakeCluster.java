@@ -55,6 +55,7 @@ import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.site.StandbyStatus;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.FailureForecaster;
 import dev.belay.decision.status.LogSize;
@@ -89,6 +90,7 @@ import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.membership.MembershipResource;
 import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.shutdown.ShutdownFeature;
+import dev.belay.feature.site.SiteFeature;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.feature.status.EventView;
 import dev.belay.feature.status.MetricsResource;
@@ -1067,7 +1069,8 @@ public final class FakeCluster
                         () -> DurationHistogram.Snapshot.EMPTY,
                         () -> logSize,
                         loadHistory::latestSamples,
-                        _ -> RestoreTests.NONE);
+                        _ -> RestoreTests.NONE,
+                        own -> StandbyStatus.unknown(own.id(), ""));
         var resources =
                 Stream.of(
                         VmFeature.resources(api),
@@ -1082,6 +1085,7 @@ public final class FakeCluster
                                 new SnapshotRecorder(this, this, backupHistory.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
                         EncryptionFeature.resources(api),
+                        SiteFeature.resources(api, 7362, Duration.ofMinutes(2)),
                         ShutdownFeature.resources(api, _ -> {}),
                         LinkFeature.resources(api, this::surveyLinks),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),

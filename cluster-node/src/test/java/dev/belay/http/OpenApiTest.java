@@ -32,6 +32,9 @@ import dev.belay.feature.membership.MembershipResource;
 import dev.belay.feature.server.DisarmView;
 import dev.belay.feature.server.MaintenanceView;
 import dev.belay.feature.server.NodeView;
+import dev.belay.feature.site.ReplicationView;
+import dev.belay.feature.site.SiteResource;
+import dev.belay.feature.site.TakeoverResource;
 import dev.belay.feature.status.EventView;
 import dev.belay.feature.status.OverviewView;
 import dev.belay.feature.vm.DiskCopiesView;
@@ -165,6 +168,10 @@ class OpenApiTest {
                 Arguments.of("VmWithoutBackup", BackupInventoryResource.VmWithoutBackup.class),
                 Arguments.of("BackupTry", BackupPlan.BackupAttempt.class),
                 Arguments.of("Image", ImageResource.ImageView.class),
+                Arguments.of("Site", SiteResource.SiteView.class),
+                Arguments.of("SiteInvitation", SiteResource.InvitationView.class),
+                Arguments.of("Replication", ReplicationView.class),
+                Arguments.of("Takeover", TakeoverResource.TakeoverView.class),
                 Arguments.of("LackingServer", ImageResource.MissingCopy.class),
                 Arguments.of("Backup", BackupCatalog.BackupView.class),
                 Arguments.of("Load", LoadSample.class),
@@ -248,7 +255,7 @@ class OpenApiTest {
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
                         .filter(component ->
-                                !List.of("spec", "pending", "declined", "healthState")
+                                !List.of("spec", "pending", "declined", "healthState", "standbyOf")
                                         .contains(WireNames.of(component)))
                         .toList();
 
@@ -261,7 +268,7 @@ class OpenApiTest {
         // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending declined healthState"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending declined healthState standbyOf"
                                 .split(" ")));
         assertThat(propertyNames("VM")).containsExactlyInAnyOrderElementsOf(fieldNames);
         for (var component : statusComponents) {

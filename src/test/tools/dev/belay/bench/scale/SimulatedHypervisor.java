@@ -42,6 +42,7 @@ import dev.belay.replica.Replicas;
 import dev.belay.replica.ServerInspector;
 import dev.belay.replica.SharedDiskCopy;
 import dev.belay.replica.SharedDiskProbe;
+import dev.belay.replica.SiteOperations;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -341,6 +342,11 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     @Override
     public IsolatedGuests isolatedGuests() {
         throw new UnsupportedOperationException("A simulated server boots no backups");
+    }
+
+    @Override
+    public SiteOperations sites() {
+        throw new UnsupportedOperationException("A simulated server has no disks to replicate");
     }
 
     @Override

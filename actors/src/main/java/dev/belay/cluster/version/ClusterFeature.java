@@ -52,7 +52,9 @@ public enum ClusterFeature {
     FREEZE_REPORTS(5),
 
     /** A server boots a backup in isolation, to test it or to read its files. */
-    ISOLATED_BOOTS(5);
+    ISOLATED_BOOTS(5),
+    /** VMs are replicated to standbys in another cluster. */
+    SITES(5);
 
     private final int version;
 

@@ -60,7 +60,7 @@ public record ResolutionChecker(
             return selfReportedOutcome(subject);
         }
         return switch (concern.kind()) {
-            case VOTES, DISARMED -> RESOLVED;
+            case VOTES, DISARMED, SITE -> RESOLVED;
             case VM ->
                     concern.affectedVms().isEmpty() ? noticeOutcome(subject) : vmOutcome(concern);
             case BACKUP ->

@@ -3,6 +3,7 @@ package dev.belay.decision.membership;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
+import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
 import java.util.Collection;
@@ -34,7 +35,10 @@ public record NodeRemovalCheck(
         }
         var dependentVms =
                 vmStates.stream()
-                        .filter(vmState -> vmState.vm().hasUpToDateDisksOnlyOn(name))
+                        .filter(vmState ->
+                                vmState.vm().hasUpToDateDisksOnlyOn(name)
+                                        || SiteRights.standbyServer(vmState.vm())
+                                                .equals(Optional.of(name)))
                         .map(vmState -> vmState.name().value())
                         .sorted()
                         .toList();

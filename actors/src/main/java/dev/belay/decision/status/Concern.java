@@ -56,7 +56,8 @@ public record Concern(
         DRILL,
         BACKUP,
         VM,
-        ALERTS
+        ALERTS,
+        SITE
     }
 
     /** Declared from most to least urgent. */

@@ -145,13 +145,17 @@ public record HealthSummary(
 
     private static String describeScope(ObservedCluster cluster, long activeCount) {
         long serverCount = cluster.nodes().stream().filter(ObservedNode::isServer).count();
-        long stoppedCount = cluster.vms().size() - activeCount;
-        return "%s, %s%s"
+        long standbyCount = cluster.vms().stream().filter(vm -> vm.vm().isStandby()).count();
+        long stoppedCount = cluster.vms().size() - activeCount - standbyCount;
+        return "%s, %s%s%s"
                 .formatted(
                         Phrases.count(activeCount, "VM"),
                         Phrases.count(serverCount, "server"),
                         stoppedCount == 0
                                 ? ""
-                                : ", plus " + Phrases.count(stoppedCount, "stopped VM"));
+                                : ", plus " + Phrases.count(stoppedCount, "stopped VM"),
+                        standbyCount == 0
+                                ? ""
+                                : ", plus " + Phrases.count(standbyCount, "standby"));
     }
 }

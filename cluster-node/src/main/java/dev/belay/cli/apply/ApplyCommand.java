@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "apply",
         description = {
-            "Create or change VMs, backup jobs and backup targets so that they match files, and print the differences.",
+            "Create or change VMs, backup jobs, backup targets and replications so that they match files, and print the differences.",
             "All files are checked first; one error changes nothing. No VM is restarted: hardware changes are pending until its next start."
         },
         footer = {
@@ -32,7 +32,12 @@ import picocli.CommandLine.Option;
             "  ---",
             "  kind: backup-job",
             "  name: nightly",
-            "  target: nas"
+            "  target: nas",
+            "  ---",
+            "  kind: replication",
+            "  name: web",
+            "  to: berlin",
+            "  everySeconds: 300"
         })
 public final class ApplyCommand extends ApiCommand implements Callable<Integer> {
     private static final int PROGRESS_STEP = 25;

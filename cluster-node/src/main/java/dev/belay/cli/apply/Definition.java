@@ -7,7 +7,7 @@ import dev.belay.model.FieldError;
 import java.nio.file.Path;
 
 /**
- * One VM, backup job or backup target in a file.
+ * One VM, backup job, backup target or replication in a file.
  *
  * @param body the settings, as the API takes them
  * @param pointer where it is in its document, which may be a list
@@ -18,7 +18,8 @@ record Definition(
     enum Kind {
         BACKUP_TARGET("backup-target", "backup target"),
         VM("vm", "VM"),
-        BACKUP_JOB("backup-job", "backup job");
+        BACKUP_JOB("backup-job", "backup job"),
+        REPLICATION("replication", "replication");
 
         final String id;
         final String label;

@@ -166,7 +166,7 @@ final class DefinitionFiles {
                                     file,
                                     lines.lineOf(pointer, "kind"),
                                     object.isObject()
-                                            ? "kind: expected vm, backup-job or backup-target, but got '%s'"
+                                            ? "kind: expected vm, backup-job, backup-target or replication, but got '%s'"
                                                     .formatted(FieldReader.toDisplayText(kindText))
                                             : "expected an object with a name, but got "
                                                     + DocumentParser.describeValue(object)));

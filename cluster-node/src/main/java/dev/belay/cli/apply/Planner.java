@@ -47,9 +47,13 @@ final class Planner {
         this.client = client;
         this.definitions = definitions;
         for (var kind : Definition.Kind.values()) {
-            var response = requireUpToDate(client.get(kind.listPath()));
             var byName = new TreeMap<String, JsonNode>();
-            response.body().forEach(item -> byName.put(item.path("name").asText(), item));
+            // Belay 0.4.0 has no replications.
+            client.getIfExists(kind.listPath())
+                    .map(Planner::requireUpToDate)
+                    .ifPresent(response ->
+                            response.body()
+                                    .forEach(item -> byName.put(item.path("name").asText(), item)));
             existing.put(kind, byName);
         }
         canPlan = canPlan();
@@ -177,6 +181,25 @@ final class Planner {
 
     private Step check(Definition definition) throws InterruptedException {
         var kind = definition.kind();
+        if ((kind == Definition.Kind.VM || kind == Definition.Kind.REPLICATION)
+                && isStandby(definition.name())) {
+            if (kind == Definition.Kind.VM) {
+                warnings.add(
+                        "VM '%s' is a standby here, so it follows its source."
+                                .formatted(definition.name()));
+            }
+            return new Step(
+                    Step.Action.KEEP,
+                    kind,
+                    definition.name(),
+                    definition.body(),
+                    MissingNode.getInstance());
+        }
+        if (kind == Definition.Kind.REPLICATION
+                && !existingOf(Definition.Kind.VM).containsKey(definition.name())
+                && !isDefined(Definition.Kind.VM, definition.name())) {
+            errors.add(definition.describe(new FieldError("name", "there is no such VM")));
+        }
         boolean exists = existingOf(kind).containsKey(definition.name());
         var content = Content.json(definition.body());
         var preview =
@@ -214,7 +237,9 @@ final class Planner {
             existingOf(kind)
                     .forEach((name, item) -> {
                         // Deleting an adopted VM would also remove it from libvirt.
-                        if (isDefined(kind, name) || item.has("adopted")) {
+                        if (isDefined(kind, name)
+                                || item.has("adopted")
+                                || (kind == Definition.Kind.VM && isStandby(name))) {
                             return;
                         }
                         if (kind == Definition.Kind.VM
@@ -247,6 +272,12 @@ final class Planner {
 
     private Map<String, JsonNode> existingOf(Definition.Kind kind) {
         return existing.getOrDefault(kind, Map.of());
+    }
+
+    private boolean isStandby(String vm) {
+        return existingOf(Definition.Kind.VM)
+                .getOrDefault(vm, MissingNode.getInstance())
+                .has("standbyOf");
     }
 
     private boolean isDefined(Definition.Kind kind, String name) {

@@ -4,12 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
-import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
-import java.io.IOException;
 import java.util.Locale;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -70,22 +68,14 @@ public final class BackupCommand extends ApiCommand {
                     ApiPaths.vm(vm)
                             + "/restore-tests"
                             + backup.map(name -> "?from=" + ApiPaths.encode(name)).orElse("");
-            try {
-                var last =
-                        session.followToCompletion(
-                                session.client().openStream("POST", path), "testing");
-                session.println(
-                        session.isJsonOutput()
-                                ? last.toJson()
-                                : "%s passed its restore test. %s."
-                                        .formatted(
-                                                last.result().path("backup").asText(),
-                                                last.result().path("detail").asText()));
-            } catch (IOException e) {
-                throw new CliException(
-                        "Lost the connection, which canceled the test: " + e.getMessage(),
-                        "Try again.");
-            }
+            var last = session.runTest(path);
+            session.println(
+                    session.isJsonOutput()
+                            ? last.toJson()
+                            : "%s passed its restore test. %s."
+                                    .formatted(
+                                            last.result().path("backup").asText(),
+                                            last.result().path("detail").asText()));
         });
     }
 

@@ -20,6 +20,14 @@ public final class ApiPaths {
         return resourcePath("image", name, "An image");
     }
 
+    public static String site(String name) {
+        return resourcePath("site", name, "A site");
+    }
+
+    public static String replication(String vm) {
+        return vm(vm).replace("/vms/", "/replications/");
+    }
+
     private static String resourcePath(String resourceType, String name, String errorSubject) {
         if (name.isBlank()) {
             throw new CliException(

@@ -10,10 +10,13 @@ import java.util.regex.Pattern;
  * #println(String)}. A user who copies a suggested command then connects to the same cluster.
  */
 final class OptionInsertingWriter extends PrintWriter {
-    /** Omits the commands that work on local files and take no connection options. */
+    /**
+     * Omits the commands that work on local files and take no connection options, and those for
+     * another site, which follow "there: ".
+     */
     private static final Pattern COMMAND =
             Pattern.compile(
-                    "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster(?! recover| set-address)|backup(?! offsite)|alert|tasks|spread)\\b");
+                    "(?<!there: )\\bbelay (vm|site(?! add)|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster(?! recover| set-address)|backup(?! offsite)|alert|tasks|spread)\\b");
 
     /** Matches the only JSON field that is rewritten. */
     private static final Pattern EXPLANATION =

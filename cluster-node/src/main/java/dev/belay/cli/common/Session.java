@@ -106,6 +106,17 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
         }
     }
 
+    /** Follows an isolated boot, which ends with the connection. Throws unless it passes. */
+    public ProgressLine runTest(String path) throws InterruptedException {
+        try {
+            return followToCompletion(client.openStream("POST", path), "testing");
+        } catch (IOException e) {
+            throw new CliException(
+                    "Lost the connection, which canceled the test: " + e.getMessage(),
+                    "Try again.");
+        }
+    }
+
     /** Prompts the user, and throws unless the user answers yes. */
     public void requireConfirmation(String question) {
         if (!isConfirmed(question)) {

@@ -5,6 +5,7 @@ import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import dev.belay.model.ByteProgress;
 import java.io.PrintWriter;
@@ -12,6 +13,7 @@ import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
@@ -82,7 +84,7 @@ public final class StatusCommands {
     @Command(
             name = "what-if",
             description = {
-                "Predict what would happen if a node failed now. Changes nothing.",
+                "Predict what would happen if a node, or another site, failed now. Changes nothing.",
                 "The prediction shows what Belay would decide. Recovery times are based on the slowest recent failovers."
             })
     public static final class WhatIfCommand extends ApiCommand implements Callable<Integer> {
@@ -90,18 +92,42 @@ public final class StatusCommands {
         @Parameters(paramLabel = "<node>", description = "Server or witness name")
         private String node = "";
 
+        @Option(names = "--site", description = "The name is that of another site")
+        private boolean isSite;
+
         public WhatIfCommand(Environment environment) {
             super(environment);
         }
 
         @Override
         public Integer call() {
+            if (isSite) {
+                return connection.run(this::forecastSiteLoss);
+            }
             return connection.run(session -> {
                 var response =
                         session.client()
                                 .get("/servers/%s/what-if".formatted(ApiPaths.encode(node)));
                 session.print(response, () -> printForecast(session.out(), response.body()));
             });
+        }
+
+        private void forecastSiteLoss(Session session) throws InterruptedException {
+            var response = session.client().get(ApiPaths.site(node) + "/what-if");
+            var forecast = response.body();
+            session.print(
+                    response,
+                    () -> {
+                        session.println(forecast.path("sentence").asText() + ".");
+                        forecast.path("vms")
+                                .forEach(vm ->
+                                        session.println(
+                                                "  %s %s"
+                                                        .formatted(
+                                                                vm.path("vm").asText(),
+                                                                vm.path("explanation").asText())));
+                        session.reportWarnings(forecast);
+                    });
         }
 
         /**

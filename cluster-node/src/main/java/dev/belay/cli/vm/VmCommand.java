@@ -534,7 +534,10 @@ public final class VmCommand extends ApiCommand {
             })
     int delete(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
-            @Option(names = "--force", description = "Power off the VM first if it is running")
+            @Option(
+                            names = "--force",
+                            description =
+                                    "Power off the VM first if it is running. Also needed for a standby, whose disks are removed")
                     boolean force,
             @Mixin BackupCleanupOptions backupOptions) {
         return connection.run(session -> {
@@ -552,7 +555,10 @@ public final class VmCommand extends ApiCommand {
             } else {
                 VmOutput.printStatus(session, response);
             }
-            if (mirroredVm.isPresent()) {
+            if (mirroredVm.filter(vm -> vm.body().has("standbyOf")).isPresent()) {
+                session.report(
+                        "The standby's disks are removed. Unless its source has stopped the replication, it is copied again.");
+            } else if (mirroredVm.isPresent()) {
                 session.err()
                         .println(
                                 mirroredVm.get().body().path("epoch").asLong() == 0

@@ -23,9 +23,13 @@ final class VmOutput {
      * Returns a copy of the list with each queued VM's position appended to its state. The API
      * calls that position "turn".
      */
-    private static JsonNode withQueuePositions(JsonNode originalVms) {
+    private static JsonNode withDetailedStates(JsonNode originalVms) {
         var vms = originalVms.deepCopy();
         for (var vm : vms) {
+            if (vm.has("standbyOf") && vm instanceof ObjectNode fields) {
+                fields.put("state", "Standby of " + vm.path("standbyOf").asText())
+                        .putNull("protection");
+            }
             if (vm.path("turn").isInt() && vm instanceof ObjectNode fields) {
                 fields.put(
                         "state",
@@ -116,7 +120,7 @@ final class VmOutput {
         }
         TextTable.print(
                 session.out(),
-                withQueuePositions(vms),
+                withDetailedStates(vms),
                 "name",
                 "level",
                 "desired",

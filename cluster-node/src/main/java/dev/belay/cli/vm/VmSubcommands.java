@@ -21,6 +21,7 @@ public final class VmSubcommands {
                     VmBackupsCommand.class,
                     VmFilesCommand.class,
                     VmRestoreCommand.class,
+                    VmReplicateCommand.class,
                     SnapshotCommands.TakeSnapshot.class,
                     SnapshotCommands.ListOrRemoveSnapshots.class,
                     SnapshotCommands.Revert.class,

@@ -24,6 +24,7 @@ import dev.belay.decision.link.ClusterLinks;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.site.Sites;
 import dev.belay.decision.task.Activity;
 import dev.belay.decision.task.ClusterTasks;
 import dev.belay.decision.task.SavedActivity;
@@ -291,6 +292,12 @@ final class ClusterActivities {
                     case AlertReceivers.ReceiverRemoved(_, var name) ->
                             "Remove alert channel " + name;
                     case ClusterEvent.FailoverArmed _ -> "Arm failover";
+                    case Sites.SiteSet(_, var site) ->
+                            (site.invitation().isPresent()
+                                            ? "Invite site %s"
+                                            : "Pair with site %s, or change its settings")
+                                    .formatted(site.name());
+                    case Sites.SiteRemoved(_, var name) -> "Remove site " + name;
                     case MembershipEvent.ClusterFounded founded ->
                             "Create the cluster on " + founded.founder().name();
                     case MembershipEvent.JoinTokenCreated _ -> "Create a join token";

@@ -52,7 +52,10 @@ final class VmActivities {
         if (before instanceof Present previous) {
             describe(commit, previous, after);
         } else if (after instanceof Present created && !renamedSpecs.remove(created.spec())) {
-            var activity = activity(commit, "Create " + name);
+            var activity =
+                    activity(
+                            commit,
+                            (created.vm().isStandby() ? "Create the standby " : "Create ") + name);
             if (created.vm().shouldRun()) {
                 begin(activity, Goal.RUN, Optional.empty());
             } else {
@@ -143,6 +146,16 @@ final class VmActivities {
                                 spec.name().value(),
                                 "Rename %s to %s".formatted(name, spec.name())));
             }
+            case "Replicate",
+                    "Trust",
+                    "Separate",
+                    "Release",
+                    "Concede",
+                    "BeginTakeover",
+                    "CancelTakeover",
+                    "TakeOver" ->
+                    SiteActivities.describe(commit, before.vm())
+                            .ifPresent(text -> entries.put(activity(commit, text)));
             // A revert is a task, and has that task's entry.
             default -> describeOwnDecision(commit, before);
         }

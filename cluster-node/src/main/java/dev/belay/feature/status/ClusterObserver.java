@@ -60,6 +60,10 @@ public final class ClusterObserver {
                 reader.state(Singletons.BACKUP_PLANS).plans().stream()
                         .filter(plan ->
                                 caller.canAccess(plan.vm()) && plan.needsAttention(Instant.now()))
+                        .filter(plan ->
+                                vms.stream()
+                                        .noneMatch(vm ->
+                                                vm.name().equals(plan.vm()) && vm.vm().isStandby()))
                         .toList(),
                 withCopyConcerns(
                         caller.permissions().isForAllVms()

@@ -8,9 +8,11 @@ import dev.belay.cluster.lease.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.Replication;
 import dev.belay.decision.backup.RestoreTests;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.site.StandbyStatus;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.LogSize;
 import dev.belay.decision.status.ObservedCluster;
@@ -43,6 +45,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -80,7 +83,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
             Supplier<DurationHistogram.Snapshot> journalAppends,
             Supplier<Optional<LogSize>> logSize,
             Supplier<Map<Optional<VmName>, LoadSample>> latestLoad,
-            Function<Present, RestoreTests> restoreTests) {}
+            Function<Present, RestoreTests> restoreTests,
+            Function<Replication, StandbyStatus> standbys) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -119,6 +123,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
             metrics.addAll(vmMetrics(cluster, conditions));
             metrics.addAll(serverMetrics(cluster));
             metrics.addAll(restoreTestMetrics(cluster));
+            metrics.addAll(standbyMetrics(cluster));
             metrics.add(openProblemsGauge(HealthSummary.of(cluster, conditions)));
         }
         return Responses.text(format(metrics));
@@ -453,6 +458,48 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         "belay_vm_restore_test_passed_timestamp_seconds",
                         "When a backup of a VM last passed a restore test.",
                         passedAt.stream()));
+    }
+
+    private List<MetricSnapshot> standbyMetrics(ObservedCluster cluster) {
+        var ages = new ArrayList<GaugeDataPointSnapshot>();
+        var tooOld = new ArrayList<GaugeDataPointSnapshot>();
+        for (var vm : cluster.vms()) {
+            vm.vm()
+                    .replication()
+                    .filter(own -> !own.alone())
+                    .ifPresent(own -> {
+                        var labels =
+                                new String[] {
+                                    "vm",
+                                    vmName(vm),
+                                    "site",
+                                    own.site(),
+                                    "role",
+                                    own.role().isOwner() ? "source" : "standby"
+                                };
+                        tooOld.add(dataPoint(own.lag().isPresent() ? 1 : 0, labels));
+                        localMetrics
+                                .standbys()
+                                .apply(own)
+                                .pointAt()
+                                .ifPresent(at ->
+                                        ages.add(
+                                                dataPoint(
+                                                        (double)
+                                                                Duration.between(at, Instant.now())
+                                                                        .toSeconds(),
+                                                        labels)));
+                    });
+        }
+        return List.of(
+                gauge(
+                        "belay_vm_standby_age_seconds",
+                        "Age of the newest whole point of a VM's standby.",
+                        ages.stream()),
+                gauge(
+                        "belay_vm_standby_too_old",
+                        "Whether a VM's standby is older than its interval allows.",
+                        tooOld.stream()));
     }
 
     private static String vmName(Present state) {

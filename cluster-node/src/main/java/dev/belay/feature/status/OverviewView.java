@@ -78,7 +78,8 @@ public record OverviewView(
             int cpus,
             int memoryMiB,
             boolean guestAgent,
-            boolean pending) {
+            boolean pending,
+            boolean standby) {
         static VmSummary of(Present state, VmCondition condition) {
             var spec = state.spec();
             return new VmSummary(
@@ -100,7 +101,8 @@ public record OverviewView(
                     spec.cpus(),
                     spec.memoryMiB(),
                     spec.guestAgent(),
-                    state.vm().pendingChange().isPresent());
+                    state.vm().pendingChange().isPresent(),
+                    state.vm().isStandby());
         }
     }
 

@@ -46,7 +46,8 @@ public final class StatusFeature {
                                 node.inspector()
                                         .map(inspector -> inspector.loadHistory().latestSamples())
                                         .orElse(Map.of()),
-                        node.model().backupHistory()::currentRestoreTests);
+                        node.model().backupHistory()::currentRestoreTests,
+                        node.statusSources()::standbyOf);
         return new Feature(
                 api -> resources(api, feed, localMetrics),
                 node.inspector().stream()

@@ -113,7 +113,7 @@ public record DiskFileView(
                 file,
                 DiskFileOwners.orphansOf(state),
                 state instanceof Present
-                        ? "Left by a revert (see vm revert --undo), restore, start from an outdated copy, choice of another copy, or deleted VM '%s'"
+                        ? "Left by a revert (see vm revert --undo), restore, start from an outdated copy, choice of another copy, takeover, or deleted VM '%s'"
                         : "Orphaned by deleted VM '%s', or left there by its rename");
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.Replication;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.http.ProblemException;
 import dev.belay.model.spec.DiskSpec;
@@ -8,8 +9,8 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Keeps a VM's file from undoing a revert or restore. Those change where a disk's data came from,
- * which the file does not know.
+ * Keeps a VM's file from undoing a revert, restore or takeover. Those change where a disk's data
+ * came from, which the file does not know.
  */
 final class RestoredDisks {
     private RestoredDisks() {}
@@ -31,7 +32,8 @@ final class RestoredDisks {
 
     private static DiskSpec keep(DiskSpec requested, DiskSpec existing) {
 
-        if (!BackupSources.isFromBackup(existing) || BackupSources.isFromBackup(requested)) {
+        if (!(BackupSources.isFromBackup(existing) || Replication.isTakenOverDisk(existing))
+                || BackupSources.isFromBackup(requested)) {
             return requested;
         }
         return requested

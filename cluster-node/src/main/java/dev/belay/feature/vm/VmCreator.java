@@ -5,7 +5,10 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.HandlerGroup;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.Placement;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 
@@ -67,6 +70,40 @@ public final class VmCreator {
     public void requireUnusedDevice(VmName vm, String disk, String target) {
         new SharedDiskSurvey(creationHandler.reader(), creationHandler.queries().serverQueries())
                 .requireUnusedDevice(vm, disk, target);
+    }
+
+    /**
+     * Returns another cluster's VM with the same virtual hardware, as far as these servers have it.
+     */
+    public VmSpec asCopy(VmSpec spec) {
+        var copy =
+                creationHandler.withDefaultHardware(
+                        new HardwareResolver(creationHandler.reader()).forCopy(spec));
+        return copy.withHardware(copy.hardware().withGenerationId(spec.hardware().generationId()));
+    }
+
+    /** Throws unless the server has the bridges, files and features that the VM needs. */
+    public void requireRunnableOn(VmSpec spec, ServerName server) {
+        // Its disks are there already, so they need no space.
+        var _ =
+                creationHandler.validate(
+                        spec.withDisks(
+                                        spec.disks().stream()
+                                                .map(disk -> disk.withPreallocate(false))
+                                                .toList())
+                                .withLevel(ProtectionLevel.RESTART)
+                                .withPlacement(
+                                        new Placement(List.of(server), List.of(), List.of())),
+                        List.of());
+    }
+
+    /** Returns the state that the VM's entity has confirmed, or throws. */
+    public VmState confirmedState(VmName vm) {
+        return creationHandler.fetchConfirmedState(vm);
+    }
+
+    public void rename(VmState.Present state, VmName to) {
+        var _ = new VmRenamer(creationHandler).rename(state, to);
     }
 
     /** Sends a request that the calling code has already validated. */

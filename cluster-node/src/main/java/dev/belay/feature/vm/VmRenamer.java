@@ -92,10 +92,11 @@ public record VmRenamer(VmCreationHandler handler) {
         requireNotBeingRenamed(handler.reader(), state.name());
         requireNotBeingRenamed(handler.reader(), newName);
         if (!state.vm().diskHistory().hasVmRun()
+                && !state.vm().isStandby()
                 && handler.reader().vmBeforeRevert(state.name()).isPresent()) {
             // Its old disks are the only fallback until then (safety rule 29).
             throw ProblemException.conflict(
-                    "VM '%s' has not run since its revert or restore.%s"
+                    "VM '%s' has not run since its revert, restore or takeover.%s"
                             .formatted(state.name(), VmResource.NOTHING_CHANGED),
                     "Start it once first: belay vm start " + state.name());
         }

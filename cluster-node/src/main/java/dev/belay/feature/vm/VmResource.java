@@ -253,8 +253,13 @@ public final class VmResource {
 
     private HttpResponse rename(String name, HttpRequest request) {
         var to = QueryParameters.parseAndValidate(request, "to").text("to").orElse("");
-        return new VmRenamer(creationHandler)
-                .rename(requireCurrent(parseName(name)), parseName(to));
+        var state = requireCurrent(parseName(name));
+        if (state.vm().isStandby()) {
+            throw ProblemException.conflict(
+                    "A standby has the name of its source." + NOTHING_CHANGED,
+                    "Rename the VM at the other site.");
+        }
+        return new VmRenamer(creationHandler).rename(state, parseName(to));
     }
 
     /**
@@ -657,6 +662,7 @@ public final class VmResource {
                                     VmInput.Delete _,
                                     VmInput.Rename _,
                                     VmInput.KeepHardware _,
+                                    VmInput.Site _,
                                     VmInput.HandOverDisks _,
                                     VmInput.CompleteRename _,
                                     VmInput.Switchover _ ->
@@ -716,7 +722,10 @@ public final class VmResource {
                     "Do not retry without checking: a second undo switches back to the disks that the revert created";
             case VmInput.StartFromOutdatedCopy _ ->
                     "Retrying is safe: if the copy was chosen, the retry fails with 'conflict'";
-            case VmInput.BeginDiskJob _, VmInput.ReportSharedDisks _, VmInput.CopyReport _ ->
+            case VmInput.BeginDiskJob _,
+                    VmInput.ReportSharedDisks _,
+                    VmInput.Site _,
+                    VmInput.CopyReport _ ->
                     "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.cluster.liveness.NodeReport;
+import dev.belay.decision.Replication;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.TransferProgress;
@@ -49,8 +50,8 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON contains every field, with null for absent values. Only an
- * empty {@code pending}, {@code declined} or {@code healthState} is omitted, because older nodes
- * reject them in a specification.
+ * empty {@code pending}, {@code declined}, {@code healthState} or {@code standbyOf} is omitted,
+ * because older nodes reject them in a specification.
  *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
@@ -98,6 +99,7 @@ public record VmView(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<FieldChange> pending,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> declined,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<GuestChecks.State> healthState,
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> standbyOf,
         List<String> warnings)
         implements VmViewBuilder.With {
 
@@ -171,6 +173,7 @@ public record VmView(
                         SyncExplanation.declinedCopy(state),
                         GuestChecks.stateOf(state)
                                 .filter(known -> known != GuestChecks.State.UNKNOWN),
+                        vm.replication().filter(_ -> vm.isStandby()).map(Replication::site),
                         List.of())
                 .withProblemFrom(CopyConcerns.differences(state).stream().toList());
     }
@@ -238,6 +241,7 @@ public record VmView(
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
                 List.of());

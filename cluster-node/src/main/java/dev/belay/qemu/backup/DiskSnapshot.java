@@ -50,7 +50,7 @@ final class DiskSnapshot {
      * write proceed. The timeout is long enough for a busy disk, but shorter than the 30 s I/O
      * timeout of Linux guests.
      */
-    private static final int COPY_BEFORE_WRITE_TIMEOUT_SECONDS = 20;
+    static final int COPY_BEFORE_WRITE_TIMEOUT_SECONDS = 20;
 
     private final Supplier<QmpClient> daemonQmp;
 
@@ -77,7 +77,7 @@ final class DiskSnapshot {
      *
      * @param scratchFile an unused path on a local disk
      */
-    void prepare(Path scratchFile) throws IOException {
+    void prepare(Path scratchFile, int maxStallSeconds) throws IOException {
         remove();
         if (!diskIndexes.stream()
                 .map(this::contentNode)
@@ -87,7 +87,7 @@ final class DiskSnapshot {
                     false);
         }
         for (var diskIndex : diskIndexes) {
-            prepareDisk(diskIndex, scratchFile);
+            prepareDisk(diskIndex, scratchFile, maxStallSeconds);
         }
     }
 
@@ -112,7 +112,8 @@ final class DiskSnapshot {
         }
     }
 
-    private void prepareDisk(int diskIndex, Path scratchFile) throws IOException {
+    private void prepareDisk(int diskIndex, Path scratchFile, int maxStallSeconds)
+            throws IOException {
         long size = diskSize(diskIndex);
         try (var file = new RandomAccessFile(scratchFile.toFile(), "rw")) {
             file.setLength(size);
@@ -129,7 +130,7 @@ final class DiskSnapshot {
                         .put("file", contentNode(diskIndex))
                         .put("target", "kept" + diskIndex)
                         .put("on-cbw-error", "break-snapshot")
-                        .put("cbw-timeout", COPY_BEFORE_WRITE_TIMEOUT_SECONDS));
+                        .put("cbw-timeout", maxStallSeconds));
     }
 
     private long diskSize(int diskIndex) {

@@ -5,6 +5,7 @@ import dev.belay.qemu.storage.DiskStorage;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -36,6 +37,14 @@ public record RawDisk(Map<String, Object> blockdevOptions) {
 
     private static RawDisk ofProtocol(Map<String, Object> protocol) {
         return new RawDisk(Map.of("driver", "raw", "file", protocol));
+    }
+
+    /** Returns empty unless the disk is read directly from a file. */
+    Optional<Path> file() {
+        return blockdevOptions.get("file") instanceof Map<?, ?> protocol
+                        && protocol.get("filename") instanceof String name
+                ? Optional.of(Path.of(name))
+                : Optional.empty();
     }
 
     /** Returns the {@code json:} file name to pass to qemu-img. */

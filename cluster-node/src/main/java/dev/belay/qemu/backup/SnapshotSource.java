@@ -30,6 +30,7 @@ public final class SnapshotSource implements BackupSource {
     private final DiskSnapshot snapshot;
     private final SnapshotHandle handle;
     private final CompletableFuture<String> abortReason = new CompletableFuture<>();
+    private int maxStallSeconds = DiskSnapshot.COPY_BEFORE_WRITE_TIMEOUT_SECONDS;
 
     /**
      * Creates a source whose snapshot is taken by {@link #open}.
@@ -48,6 +49,11 @@ public final class SnapshotSource implements BackupSource {
         handle = new SnapshotHandle(settings, replica, snapshot, abortReason::complete, onRelease);
     }
 
+    /** Gives the snapshot up once it has delayed a write of the guest for this long. */
+    public void limitStalls(int seconds) {
+        maxStallSeconds = seconds;
+    }
+
     @Override
     public List<SourceDisk> open(Consumer<String> onUnavailable) throws IOException {
         var _ = abortReason.thenAccept(onUnavailable);
@@ -63,7 +69,7 @@ public final class SnapshotSource implements BackupSource {
         replica.files()
                 .accessGrants(ReplicaFiles.Role.STORAGE)
                 .set("backup", List.of(AccessGrant.write(scratchFile)));
-        snapshot.prepare(scratchFile);
+        snapshot.prepare(scratchFile, maxStallSeconds);
         var disks = replica.spec().backedUpDiskIndexes().stream().map(this::beginDisk).toList();
         executor.run(snapshot::take);
         snapshot.addNbdExports();

@@ -63,7 +63,7 @@ public final class DiskCopyPaths {
         return root.resolve(vm.value());
     }
 
-    Path diskFile(VmName vm, DiskSpec disk) {
+    public Path diskFile(VmName vm, DiskSpec disk) {
         return diskFile(vm, disk.name());
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.decision.Replication;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.host.QemuSettings;
@@ -25,12 +26,17 @@ public record ImportedDisks(Path root) {
         return vm.value() + "." + disk.name() + ".raw";
     }
 
-    /** Returns whether the disk's image is a file that was imported for this VM and this disk. */
+    /** Returns whether the disk's image is a file that was imported or taken over for this disk. */
     public boolean contains(VmName vm, DiskSpec disk) {
         return disk.format().equals("raw")
                 && disk.path()
                         .map(path -> Path.of(path).normalize())
-                        .filter(path -> path.startsWith(root) && path.endsWith(fileName(vm, disk)))
+                        .filter(path ->
+                                path.startsWith(root)
+                                        && path.endsWith(
+                                                Replication.isTakenOverDisk(disk)
+                                                        ? disk.name() + ".raw"
+                                                        : fileName(vm, disk)))
                         .isPresent();
     }
 

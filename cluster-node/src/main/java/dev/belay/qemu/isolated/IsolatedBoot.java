@@ -3,7 +3,6 @@ package dev.belay.qemu.isolated;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.backup.BackupDirectory;
 import dev.belay.input.PlainText;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
@@ -125,7 +124,7 @@ public final class IsolatedBoot implements AutoCloseable {
     /**
      * Starts QEMU with a paused guest. Blocks. The caller closes this object even after a failure.
      */
-    void start(VmSpec spec, String machineType, BackupDirectory backup) throws IOException {
+    void start(VmSpec spec, String machineType, SavedDisks saved) throws IOException {
         Files.createDirectories(
                 files.dir(),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -143,7 +142,7 @@ public final class IsolatedBoot implements AutoCloseable {
             Files.write(files.cloudInitIso(), CloudInitSeedIso.build(spec));
         }
         var grants = files.accessGrants(Role.QEMU);
-        try (var disks = new ScratchDisks(settings, backup, scratchDirectory)) {
+        try (var disks = new ScratchDisks(settings, saved, scratchDirectory)) {
             for (int index = 0; index < spec.disks().size(); index++) {
                 if (spec.disks().get(index).isTpm()) {
                     startTpm(spec, disks.readTpmState(spec.disks().get(index)));

@@ -93,7 +93,7 @@ final class RescueGuest {
     private void run(Machine machine, BackupDirectory backup) {
         try (var _ = machine.guard().pin(backup.path().toString());
                 boot) {
-            boot.start(specFor(machine, backup), machine.machineType(), backup);
+            boot.start(specFor(machine, backup), machine.machineType(), SavedDisks.of(backup));
             try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(boot.agentSocket()))) {
                 var connection =
                         new GuestFiles(

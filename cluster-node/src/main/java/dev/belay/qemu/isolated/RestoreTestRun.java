@@ -1,6 +1,5 @@
 package dev.belay.qemu.isolated;
 
-import dev.belay.backup.BackupDirectory;
 import dev.belay.decision.backup.BootCheck;
 import dev.belay.decision.replica.GuestHealth;
 import dev.belay.input.FieldReader;
@@ -60,9 +59,9 @@ public final class RestoreTestRun {
     }
 
     /** Blocks for at most the check's limits. */
-    public Verdict run(String machineType, BackupDirectory backup) throws IOException {
+    public Verdict run(String machineType, SavedDisks disks) throws IOException {
         job.reportWaiting("the guest to boot");
-        boot.start(spec, machineType, backup);
+        boot.start(spec, machineType, disks);
         try {
             for (int index = 0; index < spec.nics().size(); index++) {
                 nics.add(new IsolatedNic(boot.nicSocket(index)));

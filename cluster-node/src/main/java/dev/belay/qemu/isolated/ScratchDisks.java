@@ -1,7 +1,5 @@
 package dev.belay.qemu.isolated;
 
-import dev.belay.backup.BackupDirectory;
-import dev.belay.backup.BackupImage;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -29,14 +27,14 @@ import java.util.Optional;
  */
 final class ScratchDisks implements Closeable {
     private final QemuSettings settings;
-    private final BackupDirectory backup;
+    private final SavedDisks saved;
     private final Path directory;
-    private final List<BackupImage> images = new ArrayList<>();
+    private final List<SavedDisks.Image> images = new ArrayList<>();
     private final List<AccessGrant> grants = new ArrayList<>();
 
-    ScratchDisks(QemuSettings settings, BackupDirectory backup, Path directory) throws IOException {
+    ScratchDisks(QemuSettings settings, SavedDisks saved, Path directory) throws IOException {
         this.settings = settings;
-        this.backup = backup;
+        this.saved = saved;
         this.directory = Files.createDirectories(directory);
     }
 
@@ -52,12 +50,8 @@ final class ScratchDisks implements Closeable {
         if (disk.kind() == DiskKind.MIRRORED) {
             var image = openImage(disk);
             image.openPaths().forEach(path -> grants.add(AccessGrant.read(path.toString())));
-            command.withArgs("-b", image.qemuName(), "-F", "qcow2");
-            bytes =
-                    backup.virtualSizeBytes(disk.name() + ".qcow2")
-                            .orElseThrow(() ->
-                                    new IOException(
-                                            "Cannot read the size of the disk " + disk.name()));
+            command.withArgs("-b", image.qemuName(), "-F", image.format());
+            bytes = image.bytes();
         } else if (disk.path().isPresent() && !disk.writesToPath() && !disk.isOnCephOrLun()) {
             grants.add(AccessGrant.read(disk.path().get()));
             ImageDependencies.of(settings, disk)
@@ -85,17 +79,18 @@ final class ScratchDisks implements Closeable {
 
     Optional<byte[]> readTpmState(DiskSpec disk) throws IOException {
         var file = directory.resolve("tpm");
+        var image = openImage(disk);
         run(
                 QemuImgCommand.of(
                         settings,
                         "dd",
                         "-f",
-                        "qcow2",
+                        image.format(),
                         "-O",
                         "raw",
                         "bs=" + 2 * TpmSlots.SLOT_BYTES,
                         "count=1",
-                        "if=" + openImage(disk).qemuName(),
+                        "if=" + image.qemuName(),
                         "of=" + file));
         return TpmSlots.load(Files.readAllBytes(file));
     }
@@ -104,8 +99,8 @@ final class ScratchDisks implements Closeable {
         return List.copyOf(grants);
     }
 
-    private BackupImage openImage(DiskSpec disk) throws IOException {
-        var image = BackupImage.open(backup.path().resolve(disk.name() + ".qcow2"));
+    private SavedDisks.Image openImage(DiskSpec disk) throws IOException {
+        var image = saved.open(disk.name());
         images.add(image);
         return image;
     }
@@ -119,7 +114,7 @@ final class ScratchDisks implements Closeable {
 
     @Override
     public void close() throws IOException {
-        images.forEach(BackupImage::close);
+        images.forEach(image -> image.release().run());
         Directories.delete(directory);
     }
 }

@@ -48,4 +48,16 @@ class OptionInsertingWriterTest {
         assertThat(render("Run: belay " + command, " --lab x", false))
                 .endsWith(command + " --lab x");
     }
+
+    @Test
+    void leavesCommandsForAnotherSiteAlone() {
+        var text = new StringWriter();
+        try (var writer = new OptionInsertingWriter(new PrintWriter(text), " --api a", false)) {
+            writer.println("Run this there: belay vm delete web --force. See: belay site list");
+        }
+
+        assertThat(text.toString().strip())
+                .isEqualTo(
+                        "Run this there: belay vm delete web --force. See: belay site --api a list");
+    }
 }

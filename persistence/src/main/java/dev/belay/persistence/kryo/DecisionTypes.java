@@ -78,6 +78,7 @@ public final class DecisionTypes implements KryoTypes {
         registerStates(registry);
         registerInputsAndActions(registry);
         BackupTypes.register(registry);
+        SiteTypes.register(registry);
         ClusterFeatureTypes.register(registry);
         ReleasedTextTypes.register(registry);
         CopyHealthTypes.register(registry);

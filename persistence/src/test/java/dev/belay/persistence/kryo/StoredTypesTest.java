@@ -22,6 +22,7 @@ import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.RefusalReason;
+import dev.belay.decision.Replication;
 import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.StartReport;
 import dev.belay.decision.SyncStage;
@@ -67,6 +68,7 @@ import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.shutdown.ClusterShutdown;
+import dev.belay.decision.site.Sites;
 import dev.belay.decision.task.ClusterTasks;
 import dev.belay.decision.task.TaskRecord;
 import dev.belay.decision.task.TaskState;
@@ -1120,11 +1122,55 @@ class StoredTypesTest {
                                                         new DiskHistory.EpochRange(
                                                                 Epoch.NONE, new Epoch(1)),
                                                         4)))),
-                        new Handover(List.of(), 2, List.of(), CopyHealth.UNKNOWN, true, false)));
+                        new Handover(
+                                List.of(),
+                                2,
+                                List.of(),
+                                CopyHealth.UNKNOWN,
+                                true,
+                                false,
+                                Optional.empty())));
         samples.put(
                 "cluster.BackupGapsAcknowledged/1",
                 new BackupJobs.BackupGapsAcknowledged(
                         TIMESTAMP, "all", List.of(new VmName("web"))));
+        var site =
+                new Sites.Site(
+                        "berlin",
+                        new Sites.Settings(
+                                List.of(new Sites.Mapping("br0", "br1")),
+                                List.of(new Sites.Mapping("/a", "/b")),
+                                100,
+                                List.of("here:7362")),
+                        Optional.of(
+                                new Sites.Peer(
+                                        List.of("there:7362"), "fingerprint", new Secret("token"))),
+                        Optional.of(new Sites.Invitation(new Secret("invitation"), TIMESTAMP)));
+        samples.put(
+                "cluster.state.Sites/1",
+                new Sites(Optional.of(new Secret("key")), List.of(site), 3));
+        samples.put(
+                "cluster.SiteCertificateSet/1",
+                new Sites.SiteCertificateSet(TIMESTAMP, new Secret("key")));
+        samples.put("cluster.SiteSet/1", new Sites.SiteSet(TIMESTAMP, site));
+        samples.put("cluster.SiteRemoved/1", new Sites.SiteRemoved(TIMESTAMP, "berlin"));
+        samples.put("cluster.SiteBarrierPassed/1", new Sites.SiteBarrierPassed(TIMESTAMP));
+        samples.put(
+                "vm.ReplicationChanged/1",
+                new VmEvent.ReplicationChanged(
+                        TIMESTAMP,
+                        new Replication(
+                                "id",
+                                "berlin",
+                                300,
+                                2,
+                                Replication.Role.STANDBY,
+                                List.of(new Replication.Trusted(ALPHA, new Incarnation(3))),
+                                false,
+                                Optional.of(BRAVO),
+                                new Replication.Takeover(7, true, true, "canceled"),
+                                Optional.of(TIMESTAMP),
+                                Optional.of(new Replication.Lag(TIMESTAMP, "link down")))));
         samples.put("cluster.BackupsPaused/1", new BackupJobs.BackupsPaused(TIMESTAMP));
         samples.put("cluster.BackupsResumed/1", new BackupJobs.BackupsResumed(TIMESTAMP));
         samples.put(

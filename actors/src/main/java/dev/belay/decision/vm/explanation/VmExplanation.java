@@ -2,6 +2,7 @@ package dev.belay.decision.vm.explanation;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.decision.Replication;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.lifecycle.VmLevels;
@@ -263,6 +264,11 @@ public final class VmExplanation {
             case Absent _ -> "No such VM.";
             case Present s when OnlyCopyExplanation.isUnreachable(s, view) ->
                     OnlyCopyExplanation.describe(s);
+            case Stopped s
+                    when s.vm().replication()
+                            .filter(known -> known.role() != Replication.Role.SOURCE)
+                            .isPresent() ->
+                    describeStandby(s.vm());
             case Stopped s ->
                     "Stopped%s. Start it with: belay vm start %s"
                             .formatted(stopReasonSuffix(s.vm()), vmName(s));
@@ -522,5 +528,13 @@ public final class VmExplanation {
 
     private static String formatProblemTime(Problem problem) {
         return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
+    }
+
+    private static String describeStandby(Vm vm) {
+        var replication = vm.replication().orElseThrow();
+        return (replication.role().isOwner()
+                        ? "Stopped, so that site %s can take it over."
+                        : "A standby of the VM at site %s. For its age: belay site list")
+                .formatted(replication.site());
     }
 }

@@ -10,6 +10,7 @@ import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.VmPriority;
 import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Stopped;
@@ -202,6 +203,13 @@ final class VmPlacement {
      * meantime (safety rule 3).
      */
     static VmDecisionBuilder grantStart(VmDecisionBuilder builder, ReplicaId replicaId) {
+        var obstacle =
+                SiteRights.obstacle(builder.vm(), replicaId.server(), replicaId.incarnation());
+        if (obstacle.isPresent()) {
+            return placeOrStop(
+                    builder.addAction(new VmAction.Release(replicaId.server(), replicaId.epoch())),
+                    List.of(new PlacementRefusal(replicaId.server(), obstacle.get(), false)));
+        }
         return builder.addFailoverStep(
                         "authorized %s to start the VM (epoch %s)"
                                 .formatted(replicaId.server(), replicaId.epoch()))
@@ -224,6 +232,9 @@ final class VmPlacement {
                 .or(() ->
                         ServerEligibility.findRefusal(
                                 vm, vm.spec().memoryMiB(), server, priorRefusals))
+                .or(() ->
+                        SiteRights.obstacle(vm, server.name(), server.incarnation())
+                                .map(reason -> new PlacementRefusal(server.name(), reason, false)))
                 .or(() -> ServerEligibility.refusalIfFailoverDisarmed(vm, view, server.name()))
                 .or(() ->
                         VmPriority.priorityRefusal(

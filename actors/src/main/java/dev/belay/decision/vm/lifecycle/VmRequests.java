@@ -53,6 +53,7 @@ final class VmRequests {
         return switch (request) {
             case VmInput.KeepHardware(var startOrStop) ->
                     decide(state, context, startOrStop, PendingChanges::hold);
+            case VmInput.Site _ -> conflict("This request cannot be combined with another");
             case VmInput.HandOverDisks _ ->
                     conflict("VM '%s' exists again. Review it and try again".formatted(name));
             case VmInput.Create _, VmInput.CreateWithDisks _, VmInput.CompleteRename _ ->

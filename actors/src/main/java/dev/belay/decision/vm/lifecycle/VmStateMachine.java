@@ -3,6 +3,7 @@ package dev.belay.decision.vm.lifecycle;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.SiteInput;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.ServerEligibility;
@@ -82,8 +83,10 @@ public final class VmStateMachine {
     private static Decision<VmEvent, VmAction> whenPresent(
             Present state, VmDecisionContext context, VmInput input) {
         return switch (state) {
+            case Present s when input instanceof VmInput.Site(var request) ->
+                    VmSites.decide(s, context, request);
             case Present s when input instanceof VmInput.Request request ->
-                    VmRequests.decide(s, context, request);
+                    VmSiteRequests.decide(s, context, request);
             case Present s when input instanceof VmInput.ReplicaSeen(var replicaId) ->
                     onReplicaSeen(s, replicaId);
             case Present s when input instanceof VmInput.DiskJobFinished(var job) ->
@@ -129,6 +132,8 @@ public final class VmStateMachine {
             case VmInput.CreateWithDisks request -> VmCreation.create(state, context, request);
             case VmInput.HandOverDisks request -> VmRename.handOver(state, context, request);
             case VmInput.CompleteRename request -> VmRename.complete(state, context, request);
+            case VmInput.Site(SiteInput.CreateStandby request) ->
+                    VmSites.createStandby(state, context, request);
             case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
             // This replica survived the VM's deletion, because its server was unreachable at the
             // time.

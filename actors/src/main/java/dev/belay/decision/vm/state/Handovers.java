@@ -28,7 +28,8 @@ public final class Handovers {
                 vm.failoverReports(),
                 vm.copyHealth(),
                 vm.diskHistory().hasVmRun(),
-                false);
+                false,
+                vm.replication());
     }
 
     /** Returns what a deleted VM hands over with the given disks. */
@@ -39,7 +40,8 @@ public final class Handovers {
                 List.of(),
                 CopyHealth.UNKNOWN,
                 true,
-                true);
+                true,
+                Optional.empty());
     }
 
     private static List<OrphanedDisks> detachedFrom(
@@ -82,12 +84,13 @@ public final class Handovers {
     public static Vm takeOver(
             Handover handover, Vm vm, VmName oldName, Optional<OrphanedDisks> disks) {
         var heir =
-                vm.withFailureHistory(
-                        new Vm.FailureHistory(
-                                0,
-                                handover.failoverCount(),
-                                Optional.empty(),
-                                handover.failoverReports()));
+                vm.withReplication(handover.replication())
+                        .withFailureHistory(
+                                new Vm.FailureHistory(
+                                        0,
+                                        handover.failoverCount(),
+                                        Optional.empty(),
+                                        handover.failoverReports()));
         if (disks.isEmpty()) {
             // Only shared disks can hold data, so any mirrored ones are new.
             var others =

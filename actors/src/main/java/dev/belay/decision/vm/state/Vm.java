@@ -6,6 +6,7 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.RefusalReason;
+import dev.belay.decision.Replication;
 import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
@@ -61,7 +62,8 @@ public record Vm(
         @Since(4) Epoch nicsReconnectedAt,
         @Since(5) CopyHealth copyHealth,
         @Since(5) Optional<Instant> bootingSince,
-        @Since(5) Optional<HealthCheck> passedCheck)
+        @Since(5) Optional<HealthCheck> passedCheck,
+        @Since(5) Optional<Replication> replication)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -88,6 +90,7 @@ public record Vm(
                 Optional.empty(),
                 Epoch.NONE,
                 CopyHealth.UNKNOWN,
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty());
     }
@@ -347,6 +350,11 @@ public record Vm(
 
     public boolean shouldRun() {
         return desired() == DesiredState.RUNNING && !deleting();
+    }
+
+    /** Returns whether another site owns the VM. */
+    public boolean isStandby() {
+        return replication.filter(known -> !known.role().isOwner()).isPresent();
     }
 
     public boolean shouldMigrateFrom(ServerName server) {

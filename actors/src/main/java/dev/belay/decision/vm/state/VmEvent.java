@@ -10,6 +10,7 @@ import dev.belay.decision.Handover;
 import dev.belay.decision.MirrorStep;
 import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.RefusalReason;
+import dev.belay.decision.Replication;
 import dev.belay.decision.SharedDiskStatus;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
@@ -101,6 +102,9 @@ public sealed interface VmEvent extends JournalEvent {
 
     /** The requested revert has taken effect: the next start creates the disks from images. */
     record VmReverted(Instant at) implements VmEvent {}
+
+    /** The VM's role at this site, or something else about its replication, has changed. */
+    record ReplicationChanged(Instant at, Replication replication) implements VmEvent {}
 
     /**
      * An operator made this server's outdated copy the VM's only copy (safety rule 35).

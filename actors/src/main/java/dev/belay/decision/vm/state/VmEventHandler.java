@@ -133,6 +133,8 @@ public final class VmEventHandler {
                     withVm(state, vm.withReconnectedNics(nics));
             case VmEvent.PendingChangeHeld _ -> withVm(state, vm.withPendingChangeHeld());
             case VmEvent.VmRenamed _ -> state;
+            case VmEvent.ReplicationChanged(_, var replication) ->
+                    withVm(state, vm.withReplication(Optional.of(replication)));
             case VmEvent.RenameCompleted(_, var from, var disks, var handover) ->
                     withVm(
                             state,
@@ -373,7 +375,7 @@ public final class VmEventHandler {
                             : state;
             case VmEvent.LockstepReached(_, var primary, var secondary) ->
                     new Lockstep(
-                            countLockstepAsFailureUntilStable(vm)
+                            countLockstepAsFailureUntilStable(SiteRights.trusting(vm, secondary))
                                     .withoutMirror()
                                     .withUpToDateDisksOn(primary.server(), secondary.server()),
                             primary,
@@ -381,7 +383,11 @@ public final class VmEventHandler {
             case VmEvent.MirrorReached(_, var primary, var mirror) ->
                     new Running(
                             countMirrorAsFailureUntilStable(
-                                            vm.mirror().map(vm::withTerminatingReplica).orElse(vm))
+                                            SiteRights.trusting(
+                                                    vm.mirror()
+                                                            .map(vm::withTerminatingReplica)
+                                                            .orElse(vm),
+                                                    mirror))
                                     .withMirror(mirror)
                                     .withUpToDateDisksOn(primary.server()),
                             primary);

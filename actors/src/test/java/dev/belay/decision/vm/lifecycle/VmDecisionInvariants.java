@@ -227,7 +227,8 @@ public final class VmDecisionInvariants {
                     assertThat(activeReplicaId).isEmpty();
                     assertThat(upToDateServers(state)).containsExactly(chosen.server());
                 }
-                case VmEvent.CopyChecked _,
+                case VmEvent.ReplicationChanged _,
+                        VmEvent.CopyChecked _,
                         VmEvent.CopyKept _,
                         VmEvent.CopiesClosed _,
                         VmEvent.ComparisonCanceled _,
