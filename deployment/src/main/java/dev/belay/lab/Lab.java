@@ -139,6 +139,10 @@ public final class Lab implements AutoCloseable {
         return handle.sharedDirectory();
     }
 
+    String settings() {
+        return handle.state().settings();
+    }
+
     public Path logFile(String node) {
         return nodeFiles(node).logFile();
     }
@@ -500,6 +504,16 @@ public final class Lab implements AutoCloseable {
     /** Returns the PID of the node's process, without asking any node. */
     public long nodeProcessId(String node) {
         return nodeFiles(node).jvmPid().orElseThrow();
+    }
+
+    /** Returns the link to another lab, which makes that a second site once it is connected. */
+    public SiteLink linkTo(Lab other) {
+        return new SiteLink(handle, other.handle);
+    }
+
+    /** Sends a PUT request to any responding node, and throws unless it is accepted. */
+    public JsonNode put(String path, JsonNode body) {
+        return LabApi.put(apiUris(), path, body);
     }
 
     // --- membership ---

@@ -115,6 +115,10 @@ final class LabApi {
         return jsonBody(requestOrThrow(apiUris, path, "POST", body.toString()));
     }
 
+    static JsonNode put(List<URI> apiUris, String path, JsonNode body) {
+        return jsonBody(requestOrThrow(apiUris, path, "PUT", body.toString()));
+    }
+
     /** Deletes a resource through any node. A missing resource counts as success. */
     static void delete(List<URI> apiUris, String path) {
         var exchange = requestOrThrow(apiUris, path, "DELETE", "");

@@ -38,6 +38,7 @@ import picocli.CommandLine.Spec;
             DamageCommand.class,
             LifecycleCommands.Start.class,
             LabVmCommand.class,
+            LabSiteCommand.class,
             LifecycleCommands.Logs.class,
             LifecycleCommands.Down.class
         })

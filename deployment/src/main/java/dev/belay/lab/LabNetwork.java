@@ -117,7 +117,7 @@ final class LabNetwork {
         }
     }
 
-    /** Creates a node's namespace and its two links. */
+    /** Creates a node's namespace and its two links. Other labs are behind a {@link SiteLink}. */
     void attachNode(LabState.Node node) {
         var namespace = LabPlan.namespace(lab.name(), node.name());
         var uplink = uplinkName(node);
@@ -162,6 +162,7 @@ final class LabNetwork {
                 link set dev up0 up
                 addr add %4$s/24 dev br0
                 link set dev br0 up
+                route add 10.91.0.0/16 dev br0
                 """
                         .formatted(
                                 LabPlan.mac(lab.number(), 0, node.index()),
@@ -513,7 +514,7 @@ final class LabNetwork {
                 "for i in all default; do echo 1 >/proc/sys/net/ipv6/conf/$i/disable_ipv6; done");
     }
 
-    private static void trySysctl(String file, String value) {
+    static void trySysctl(String file, String value) {
         try {
             Files.writeString(Path.of(file), value);
         } catch (IOException e) {
