@@ -1,19 +1,10 @@
 package dev.belay.bench;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import dev.belay.backup.BackupDirectory;
-import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
-import dev.belay.lab.TestVm;
 import dev.belay.os.Await;
-import dev.belay.os.TimeMark;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.UncheckedIOException;
-import java.net.Socket;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -25,9 +16,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.DoubleSupplier;
 import java.util.function.Function;
 import java.util.stream.DoubleStream;
@@ -78,12 +66,7 @@ final class BackupProofBench {
     }
 
     private void addRow(String name, double value, double baseline) {
-        rows.add(
-                Stream.concat(
-                                Stream.of(name),
-                                Stream.of(value, baseline, value / baseline)
-                                        .map(ColumnFormatter::formatNumber))
-                        .toList());
+        rows.add(ColumnFormatter.ratioRow(name, value, baseline));
         System.err.println(String.join("  ", rows.getLast()));
     }
 
@@ -123,34 +106,14 @@ final class BackupProofBench {
                 lab.createVm(
                                 VM,
                                 own -> {
-                                    var spec =
-                                            Mappers.PLAIN
-                                                    .createObjectNode()
-                                                    .put("name", VM)
-                                                    .put("memoryMiB", 128)
-                                                    .put("guestAgent", true)
-                                                    .put(
-                                                            "kernel",
-                                                            System.getenv("BELAY_GUEST_KERNEL"))
-                                                    .put(
-                                                            "initrd",
-                                                            System.getenv("BELAY_GUEST_INITRD"))
-                                                    .put(
-                                                            "commandLine",
-                                                            TestVm.KERNEL_OPTIONS
-                                                                    + " belay.ip="
-                                                                    + own
-                                                                    + "/24");
+                                    var spec = BenchGuest.spec(VM, own, "").put("guestAgent", true);
                                     spec.putArray("disks")
                                             .addObject()
                                             .put("name", "data")
                                             .put("kind", "mirrored")
                                             .put("format", "raw")
                                             .put("image", image.toString());
-                                    spec.putArray("nics")
-                                            .addObject()
-                                            .put("bridge", "br0")
-                                            .put("address", own);
+
                                     spec.putObject("healthCheck")
                                             .put("type", "tcp")
                                             .put("port", ECHO_PORT)
@@ -189,10 +152,13 @@ final class BackupProofBench {
                     lab.awaitGuest(address, LockstepTestbed.TIMEOUT);
                 });
         awaitProtected();
-        var before = delaysDuring(ECHO_PORT, () -> Await.sleepMillis(QUIET_TIME.toMillis()));
+        var before =
+                GuestDelays.during(
+                        address, ECHO_PORT, () -> Await.sleepMillis(QUIET_TIME.toMillis()));
         var phaseStarts = new HashMap<String, Long>();
         var during =
-                delaysDuring(
+                GuestDelays.during(
+                        address,
                         ECHO_PORT,
                         () ->
                                 request(
@@ -215,7 +181,9 @@ final class BackupProofBench {
                                 - phaseStarts.getOrDefault("guest to boot", 0L))
                         / 1e9,
                 normalBoot);
-        var after = delaysDuring(ECHO_PORT, () -> Await.sleepMillis(QUIET_TIME.toMillis()));
+        var after =
+                GuestDelays.during(
+                        address, ECHO_PORT, () -> Await.sleepMillis(QUIET_TIME.toMillis()));
         long bootAt = phaseStarts.getOrDefault("guest to boot", 0L);
         double quiet = p99(before.values());
         addRow("p99 of a guest during / before a test, ms", p99(during.values()), quiet);
@@ -260,7 +228,9 @@ final class BackupProofBench {
     /** The guest's writes wait while it is frozen, so the longest one shows the freeze. */
     private void measureFreeze() {
         DoubleSupplier longestWrite =
-                () -> Collections.max(delaysDuring(APPEND_PORT, this::backUp).values());
+                () ->
+                        Collections.max(
+                                GuestDelays.during(address, APPEND_PORT, this::backUp).values());
         double mirrored = median(longestWrite);
         lab.post("/api/v1/vms/" + VM + "/protect?level=system");
         lab.awaitLockstep(VM, LockstepTestbed.TIMEOUT);
@@ -269,30 +239,6 @@ final class BackupProofBench {
 
     private static double median(DoubleSupplier measurement) {
         return DoubleStream.generate(measurement).limit(REPEATS).sorted().toArray()[REPEATS / 2];
-    }
-
-    /**
-     * Returns how many ms each of the guest's answers took, by when it came, while the work ran.
-     */
-    private SortedMap<Long, Double> delaysDuring(int port, Runnable work) {
-        var delays = new TreeMap<Long, Double>();
-        try (var socket = new Socket(address, port)) {
-            socket.setTcpNoDelay(true);
-            socket.setSoTimeout((int) LockstepTestbed.TIMEOUT.toMillis());
-            var answers =
-                    new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
-            var running = CompletableFuture.runAsync(work, Thread::startVirtualThread);
-            while (!running.isDone() && Await.sleepMillis(5)) {
-                var sentAt = TimeMark.now();
-                socket.getOutputStream().write("line\n".getBytes(US_ASCII));
-                var _ = answers.readLine();
-                delays.put(System.nanoTime(), sentAt.elapsed().toNanos() / 1e6);
-            }
-            running.join();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        return delays;
     }
 
     private <T> T request(String method, String vmPath, HttpResponse.BodyHandler<T> handler) {

@@ -25,6 +25,7 @@ import picocli.CommandLine.Spec;
             RestoreBench.class,
             ScaleBench.class,
             SerializationBench.class,
+            SiteBench.class,
             StorageBench.class,
             WorkloadBench.class
         })

@@ -32,4 +32,9 @@ final class ColumnFormatter {
         return String.format(
                 Locale.ROOT, value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f", value);
     }
+
+    static List<String> ratioRow(String name, double value, double baseline) {
+        return List.of(
+                name, formatNumber(value), formatNumber(baseline), formatNumber(value / baseline));
+    }
 }

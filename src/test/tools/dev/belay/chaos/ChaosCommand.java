@@ -94,10 +94,10 @@ public final class ChaosCommand implements Callable<Integer> {
 
     @Option(
             names = "--also",
-            paramLabel = "update|join",
+            paramLabel = "update|join|site",
             defaultValue = "nothing",
             description =
-                    "Lab only: also update nodes from the last release to this build and roll them back (update), or add and remove servers (join).")
+                    "Lab only: also update nodes from the last release to this build and roll them back (update), add and remove servers (join), or replicate to a second site and disturb the link to it (site).")
     private LabCluster.ClusterChange clusterChange = LabCluster.ClusterChange.NOTHING;
 
     @Option(

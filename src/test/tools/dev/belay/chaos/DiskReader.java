@@ -35,6 +35,11 @@ final class DiskReader {
     }
 
     void readAllCopies() {
+        cluster.passDisksThroughStandbys();
+        statusPoller.reset();
+        await(
+                "all VMs to be protected",
+                () -> statusPoller.haveAllVmsBeenProtectedFor(Duration.ofSeconds(2)));
         if (cluster.servers().isEmpty()) {
             progress.report("reading the disks");
             restartAndReadDisks("");

@@ -56,6 +56,11 @@ enum FaultKind {
     UPDATE_NODE("update", Target.ANY_NODE, 1, 3),
     ADD_SERVER("join", Target.ANY_SERVER, 1, 5),
     REMOVE_SERVER("remove", Target.VM_HOST, 1, 5),
+    /** This fault and the following ones hit the second site, or the link to it. */
+    SITE_LINK_CUT("site-cut", Target.ANY_NODE, 2, 30),
+    SITE_LINK_SLOW("site-slow", Target.ANY_NODE, 5, 25),
+    SITE_POWER_LOSS("site-power", Target.ANY_NODE, 1, 10),
+    SITE_NODE_KILLED("site-node-killed", Target.ANY_NODE, 1, 1),
     /** This fault and the following ones affect only one of two links. */
     LINK_SILENT("link-silent", Target.ANY_NODE, 2, 10),
     LINK_ONE_WAY("link-one-way", Target.ANY_NODE, 2, 10),
@@ -137,7 +142,11 @@ enum FaultKind {
     }
 
     boolean affectsWholeCluster() {
-        return this == CPU_LOAD || this == ADD_SERVER || this == SWITCH_OUTAGE;
+        return this == CPU_LOAD || this == ADD_SERVER || this == SWITCH_OUTAGE || hitsSecondSite();
+    }
+
+    boolean hitsSecondSite() {
+        return label.startsWith("site-");
     }
 
     Duration minDuration() {

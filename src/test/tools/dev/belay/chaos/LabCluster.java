@@ -81,7 +81,9 @@ final class LabCluster implements TargetCluster {
         /** Nodes switch between the previous release and this build. */
         UPDATE,
         /** Servers join and leave. */
-        JOIN
+        JOIN,
+        /** The mirrored VMs have standbys at a second site, and move there and back at the end. */
+        SITE
     }
 
     /**
@@ -125,12 +127,15 @@ final class LabCluster implements TargetCluster {
 
     private final Optional<StorageServers> storage;
     private final List<Guest> guests;
+    private final Optional<SecondSite> secondSite;
 
     private LabCluster(
             Lab lab,
             Optional<Installations> installations,
             Optional<StorageServers> storage,
-            List<Guest> guests) {
+            List<Guest> guests,
+            Optional<SecondSite> secondSite) {
+        this.secondSite = secondSite;
         this.storage = storage;
         this.lab = lab;
         this.linkFaults = new SingleLinkFaults(lab);
@@ -222,7 +227,17 @@ final class LabCluster implements TargetCluster {
                     lab,
                     installations,
                     storage,
-                    Stream.concat(testGuests, extraGuests.stream()).toList());
+                    Stream.concat(testGuests, extraGuests.stream()).toList(),
+                    Optional.of(lab)
+                            .filter(_ -> layout.change() == ClusterChange.SITE)
+                            .map(first ->
+                                    new SecondSite(
+                                            first,
+                                            VMS.stream()
+                                                    .filter(vm -> vm.disk() == TestVm.Disk.MIRRORED)
+                                                    .map(TestVm::name)
+                                                    .toList(),
+                                            progress)));
         } catch (RuntimeException e) {
             lab.close();
             throw e;
@@ -290,6 +305,9 @@ final class LabCluster implements TargetCluster {
         }
         if (installations.isEmpty()) {
             faults.remove(FaultKind.UPDATE_NODE);
+        }
+        if (secondSite.isEmpty()) {
+            faults.removeIf(FaultKind::hitsSecondSite);
         }
         if (!lab.hasSecondLink()) {
             faults.removeIf(kind -> kind.label().startsWith("link-"));
@@ -420,6 +438,8 @@ final class LabCluster implements TargetCluster {
             case LINK_LARGE -> linkFaults.inject(node, LinkFault.LARGE, Direction.BOTH);
             case LINK_CARRIER -> linkFaults.inject(node, LinkFault.CARRIER, Direction.BOTH);
             case LINK_ONE_WAY -> linkFaults.inject(node, LinkFault.SILENT, Direction.IN);
+            case SITE_LINK_CUT, SITE_LINK_SLOW, SITE_POWER_LOSS, SITE_NODE_KILLED ->
+                    secondSite.orElseThrow().inject(kind);
             case SWITCH_OUTAGE -> {
                 lab.powerOffSwitch();
                 yield lab::powerOnSwitch;
@@ -520,6 +540,11 @@ final class LabCluster implements TargetCluster {
     }
 
     @Override
+    public void passDisksThroughStandbys() {
+        secondSite.ifPresent(SecondSite::takeOverAndFailBack);
+    }
+
+    @Override
     public void powerOnAllNodes() {
         lab.nodes().forEach(lab::start);
     }
@@ -531,6 +556,9 @@ final class LabCluster implements TargetCluster {
 
     @Override
     public void saveLogs(Path directory) throws IOException {
+        if (secondSite.isPresent()) {
+            secondSite.get().saveLog(directory);
+        }
         for (var node : lab.nodes()) {
             Files.copy(
                     lab.logFile(node),
@@ -541,6 +569,7 @@ final class LabCluster implements TargetCluster {
 
     @Override
     public void close() {
+        secondSite.ifPresent(SecondSite::close);
         lab.close();
         installations.ifPresent(Installations::close);
         storage.ifPresent(StorageServers::close);

@@ -110,6 +110,9 @@ interface TargetCluster extends AutoCloseable {
 
     void powerOnAllNodes();
 
+    /** If there is a second site, replaces the VMs' disks with what their standbys hold. */
+    default void passDisksThroughStandbys() {}
+
     /**
      * Returns the period after a fault in which the cluster may fence (power off) a server. The
      * chaos run powers such a server on again. A server fenced later stays off, so that the final

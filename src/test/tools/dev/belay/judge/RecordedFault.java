@@ -34,9 +34,12 @@ record RecordedFault(
         return !refused || (!directlyAffectedVms.isEmpty() && !isCopyDamage());
     }
 
-    /** Returns whether this is part of normal operation, and so does not count as a failure. */
+    /** Returns whether this is normal operation or hits another site, and so excuses nothing. */
     boolean isRoutine() {
-        return kind.startsWith("clock-") || kind.equals("load") || kind.equals("join");
+        return kind.startsWith("clock-")
+                || kind.equals("load")
+                || kind.equals("join")
+                || kind.startsWith("site-");
     }
 
     /** Returns whether a disk or link is slow, for which a mirror or secondary may be dropped. */
