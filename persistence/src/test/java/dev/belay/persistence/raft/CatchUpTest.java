@@ -9,12 +9,14 @@ import dev.belay.persistence.raft.codec.HistoryEntry;
 import dev.belay.persistence.raft.codec.Query;
 import dev.belay.persistence.raft.store.DamageNotice;
 import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.SpareSnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
 import java.util.stream.LongStream;
+import org.apache.ratis.util.MD5FileUtil;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -171,6 +173,35 @@ class CatchUpTest {
         }
     }
 
+    /** A voter may have written a further snapshot just before it stopped. */
+    private void completeSecondCopy(String voter) throws IOException {
+        assertThat(spareOf(voter).repair()).isTrue();
+    }
+
+    private SpareSnapshot spareOf(String voter) throws IOException {
+        return new SpareSnapshot(
+                newestFile(voter, SNAPSHOT).getParent(), DamageNotice.in(directory.resolve(voter)));
+    }
+
+    @Test
+    void interruptedCheckFindsNoDamage() throws IOException {
+        var snapshots = Files.createDirectories(directory.resolve("c/raft/sm"));
+        var file = Files.writeString(snapshots.resolve("snapshot.1_7"), "intact").toFile();
+        MD5FileUtil.saveMD5File(file, MD5FileUtil.computeMd5ForFile(file));
+        completeSecondCopy("c");
+        var spare = spareOf("c");
+
+        Thread.currentThread().interrupt();
+        try {
+            assertThat(spare.repair()).isTrue();
+        } finally {
+            Thread.interrupted();
+        }
+
+        assertThat(DamageNotice.in(directory.resolve("c")).recent()).isEmpty();
+        assertThat(newestFile("c", SPARE)).exists();
+    }
+
     private static void corrupt(Path file) throws IOException {
         var bytes = Files.readAllBytes(file);
         bytes[10] ^= 1;
@@ -184,6 +215,9 @@ class CatchUpTest {
             appendEvents(voters.journal("a"), 1, 70);
             awaitSecondCopies(voters);
             voters.stopAll();
+            for (var voter : voters.names()) {
+                completeSecondCopy(voter);
+            }
             corrupt(newestFile("a", SNAPSHOT));
             corrupt(Path.of(newestFile("b", SNAPSHOT) + ".md5"));
             Files.delete(newestFile("c", SNAPSHOT));
@@ -210,6 +244,7 @@ class CatchUpTest {
             appendEvents(voters.journal("a"), 1, 25);
             awaitSecondCopies(voters);
             voters.stopVoter("c");
+            completeSecondCopy("c");
             var damaged = newestFile("c", SNAPSHOT);
             corrupt(damaged);
             corrupt(newestFile("c", SPARE));

@@ -81,6 +81,10 @@ public record SpareSnapshot(Path directory, DamageNotice notice) {
                         && checksumOf(spare.get())
                                 .map(actual -> spareOf(snapshot, actual))
                                 .equals(spare);
+        if (Thread.currentThread().isInterrupted()) {
+            // The voter is stopping, which makes reads fail however good the files are.
+            return true;
+        }
         if (checksum.isPresent() && !isSpareIntact) {
             if (spare.isPresent()) {
                 Files.delete(spare.get());
