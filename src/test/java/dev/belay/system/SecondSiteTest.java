@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -212,6 +213,77 @@ class SecondSiteTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(sites.checksumOfStandby(sizeMiB, scratch)).isEqualTo(checksum));
+    }
+
+    @Test
+    void standbyIsRepairedCheckedAndTakenOverFromRemovedSite() throws IOException {
+        sites.link().pair();
+        var guest = hamburg.createVmWithShell("web", "{}");
+        assertThat(guest.appendLineToDisk("kept")).contains(1L);
+        hamburg.belay("vm replicate web --to berlin --every 5s");
+        awaitNewPoint(berlin, "web");
+
+        Files.delete(sites.standbyDirectory().resolve("data.raw"));
+        awaitReplication(
+                berlin,
+                "web",
+                view ->
+                        view.path("problem").asText().contains("has lost its file")
+                                && !view.hasNonNull("pointAt"));
+        assertThat(berlin.belay("what-if --site hamburg")).doesNotContain("can be taken over");
+        berlin.belay("vm delete web --force");
+        awaitNewPoint(berlin, "web");
+
+        // The standby's last point does not have the new NIC.
+        hamburg.belay("vm replicate web --to berlin --every 1d");
+        awaitReplication(berlin, "web", view -> view.path("everySeconds").asInt() == 86_400);
+        for (var server : hamburg.lab().servers()) {
+            Script.run(
+                    "ip",
+                    "-n",
+                    hamburg.lab().namespace(server),
+                    "link",
+                    "add",
+                    "br7",
+                    "up",
+                    "type",
+                    "bridge");
+        }
+        hamburg.belay("vm stop web --wait");
+        var spec = (ObjectNode) hamburg.lab().get("/api/v1/vms/web").orElseThrow();
+        spec.withArray("nics").addObject().put("bridge", "br7");
+        assertThat(RawApi.call(hamburg.lab(), "PUT", "/api/v1/vms/web", spec.toString()).status())
+                .isLessThan(300);
+        hamburg.belay("vm start web --wait");
+        long epoch = hamburg.epoch("web");
+        assertThat(berlin.tryBelay("site takeover web").output()).contains("br7");
+        assertThat(TwoSites.replication(hamburg, "web").path("role").asText()).isEqualTo("SOURCE");
+        assertThat(hamburg.epoch("web")).isEqualTo(epoch);
+
+        hamburg.lab().nodes().forEach(hamburg.lab()::cutPower);
+        berlin.belay("site set hamburg --network br0=br7");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(
+                                        berlin.lab()
+                                                .get("/api/v1/vms/web")
+                                                .orElseThrow()
+                                                .path("nics")
+                                                .findValuesAsText("bridge"))
+                                .containsExactly("br0", "br0"));
+        berlin.belay("site remove hamburg --force");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .pollInterval(Duration.ofSeconds(3))
+                .untilAsserted(() ->
+                        assertThat(
+                                        berlin.tryBelay("site takeover web --source-is-off --yes")
+                                                .output())
+                                .contains("taken over"));
+        berlin.awaitReachable(guest);
+        berlin.lab().cutPower("alpha");
+        berlin.lab().start("alpha");
+        berlin.awaitReachable(guest);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
     }
 
     @Test

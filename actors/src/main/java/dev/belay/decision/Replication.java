@@ -27,6 +27,8 @@ import java.util.stream.Stream;
  * @param server where the standby's disks are
  * @param answeredAt when this site last told the other that it does not run the VM
  * @param lag present while the standby is too old
+ * @param generation when this site created the standby, in ms, or 0. It tells its files from those
+ *     of a deleted one with the same ID.
  */
 @RecordBuilder
 public record Replication(
@@ -40,7 +42,8 @@ public record Replication(
         Optional<ServerName> server,
         Takeover takeover,
         Optional<Instant> answeredAt,
-        Optional<Lag> lag)
+        Optional<Lag> lag,
+        long generation)
         implements ReplicationBuilder.With {
     /**
      * Begins the name of the directory in which a takeover leaves the disks for the first start.
@@ -102,7 +105,8 @@ public record Replication(
                 Optional.empty(),
                 Takeover.NONE,
                 Optional.empty(),
-                Optional.empty());
+                Optional.empty(),
+                0);
     }
 
     public boolean trusts(ServerName name, Incarnation incarnation) {

@@ -71,7 +71,17 @@ final class Puller {
                 && confirmed.vm().replication().equals(Optional.of(own))) {
             standbys.takeBack(own);
         }
-        var files = standbys.create(id, context.certificate().orElseThrow().fingerprint().value());
+        var files = standbys.create(own, context.certificate().orElseThrow().fingerprint().value());
+        try {
+            files.requireDisks();
+        } catch (IOException e) {
+            // What is left cannot be taken over.
+            pointAt = Optional.empty();
+            if (own.role() == Replication.Role.STANDBY) {
+                throw e;
+            }
+            return files;
+        }
         pointAt = files.point().map(Point::takenAt);
         publish();
         return files;

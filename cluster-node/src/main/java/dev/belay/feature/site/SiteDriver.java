@@ -112,6 +112,13 @@ final class SiteDriver {
                     firstSeen.apply(List.of(own.id(), own.term(), own.intervalSeconds(), hasDisks));
             if (isLeader.getAsBoolean()) {
                 watch(vm, own, hasDisks, roleSince, since);
+                if (own.role() == Role.SOURCE
+                        && !own.alone()
+                        && context.sites().find(own.site()).isEmpty()) {
+                    // It was taken over after an admin had given up its site, which will never
+                    // answer.
+                    trySend(vm, SiteSteps.step(own, new SiteInput.Separate(true)));
+                }
             }
         }
         watchedSince.keySet().retainAll(watched);

@@ -20,6 +20,7 @@ import dev.belay.spec.SpecParser;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Function;
@@ -30,6 +31,11 @@ import java.util.stream.Stream;
  * servers was chosen by this site's admin.
  */
 final class StandbySpecs {
+    /** Far above any VM's. Parsing costs memory for each value, and the other site chooses them. */
+    private static final int MAX_VALUES = 10_000;
+
+    private static final int MAX_CHARACTERS = 192 * 1024;
+
     private StandbySpecs() {}
 
     static Optional<String> unsupportedReason(VmSpec spec) {
@@ -61,6 +67,11 @@ final class StandbySpecs {
      * @param local the standby as it is now, whose files stay
      */
     static VmSpec fromWire(String json, Site site, Optional<VmSpec> local) {
+        if (json.length() > MAX_CHARACTERS
+                || json.chars().filter(character -> "[{,".indexOf(character) >= 0).count()
+                        > MAX_VALUES) {
+            throw refusal("The VM's specification is too large");
+        }
         var result = SpecParser.parse(json, DocumentParser.Syntax.JSON);
         if (!(result instanceof SpecParser.Parsed(var parsed))) {
             throw refusal(
@@ -140,13 +151,25 @@ final class StandbySpecs {
                         Path.of(mapping.here())
                                 .resolve(Path.of(mapping.there()).relativize(there))
                                 .toString())
-                .or(() -> current.filter(own -> !own.isEmpty()))
+                .or(() -> current.filter(own -> isCounterpart(Path.of(own), there, site)))
                 .orElseThrow(() ->
                         refusal(
                                 "The VM uses the file %s, which the standby's site must allow first. Run this there: belay site set %s --file DIRECTORY"
                                         .formatted(
                                                 FieldReader.toDisplayText(path, 200),
                                                 site.name())));
+    }
+
+    /**
+     * A VM that has moved away from here returns to its own file, which needs no mapping. If the
+     * standby's file has another name or came from a mapping, the source has changed to another
+     * file instead.
+     */
+    private static boolean isCounterpart(Path own, Path there, Site site) {
+        return own.isAbsolute()
+                && Objects.equals(own.getFileName(), there.getFileName())
+                && site.settings().files().stream()
+                        .noneMatch(mapping -> own.startsWith(mapping.here()));
     }
 
     /** A mapping for the VLAN comes before one for the whole bridge, which keeps the VLAN. */

@@ -3,6 +3,7 @@ package dev.belay.feature.site;
 import dev.belay.decision.Replication;
 import dev.belay.decision.Replication.Role;
 import dev.belay.decision.SiteInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.site.SiteSteps;
 import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.VmState;
@@ -147,8 +148,9 @@ record TakeoverRun(
         }
         if (source.role() != Role.RELEASING) {
             // Most data travels while the VM still runs.
-            puller.pull(vm, files);
+            var point = puller.pull(vm, files);
             files.apply();
+            requireFit(point);
             steps.compareAndSet(0, 1);
             awaitOthers(other ->
                     other.spec().startAfter().contains(vm.name())
@@ -166,7 +168,31 @@ record TakeoverRun(
         if (last.attempt() != own.takeover().attempt()) {
             throw new GiveUp("it was canceled at the source");
         }
+        requireFit(last);
         return last;
+    }
+
+    /** The request was checked against the last point, and the VM may have changed since. */
+    private void requireFit(Point point) throws GiveUp {
+        var spec =
+                puller.specOf(point, vm)
+                        .withLevel(vm.spec().level())
+                        .withPlacement(vm.spec().placement());
+        var server = own.server().orElseThrow();
+        var obstacle = context.obstacleToStart(spec, server);
+        if (obstacle.isPresent()) {
+            throw new GiveUp(obstacle.get());
+        }
+        long freeMiB =
+                context.reader().view().servers().stream()
+                        .filter(each -> each.name().equals(server))
+                        .mapToLong(ClusterView.ServerView::freeMiB)
+                        .sum();
+        if (point.shouldRun() && spec.memoryMiB() > Math.max(vm.spec().memoryMiB(), freeMiB)) {
+            throw new GiveUp(
+                    "the VM now needs %d MiB of memory, and %s has %d MiB free"
+                            .formatted(spec.memoryMiB(), server, freeMiB));
+        }
     }
 
     private void awaitHandover(Point point) throws IOException, GiveUp {

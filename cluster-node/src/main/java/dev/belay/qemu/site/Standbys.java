@@ -34,6 +34,8 @@ public final class Standbys {
     /** Names the cluster that may delete the directory. */
     private static final String OWNER = "owner";
 
+    private static final String GENERATION = "generation";
+
     private final QemuSettings settings;
     private final Path root;
     private final StoppedDisks stoppedDisks;
@@ -56,17 +58,40 @@ public final class Standbys {
         return filesById.computeIfAbsent(id, _ -> new StandbyFiles(root.resolve(id)));
     }
 
-    /** Creates the directory if it is missing. Only root may read a guest's disks and settings. */
-    public StandbyFiles create(String id, String cluster) throws IOException {
-        var directory = filesOf(id).directory();
+    /**
+     * Creates the directory if it is missing, or is that of a deleted standby. Only root may read a
+     * guest's disks and settings.
+     */
+    public StandbyFiles create(Replication own, String cluster) throws IOException {
+        var directory = filesOf(own.id()).directory();
+        if (isOwnedBy(cluster, directory) && isOlderThan(own, directory)) {
+            endTests(own.id());
+            delete(directory);
+        }
         if (!Files.exists(directory.resolve(OWNER))) {
             Files.createDirectories(
                     directory,
                     PosixFilePermissions.asFileAttribute(
                             PosixFilePermissions.fromString("rwx------")));
+            DurableFile.write(directory.resolve(GENERATION), Long.toString(own.generation()));
             DurableFile.write(directory.resolve(OWNER), cluster);
         }
-        return filesOf(id);
+        return filesOf(own.id());
+    }
+
+    private static boolean isOwnedBy(String cluster, Path directory) throws IOException {
+        return Files.exists(directory.resolve(OWNER))
+                && Files.readString(directory.resolve(OWNER)).equals(cluster);
+    }
+
+    /** A directory whose generation cannot be read is kept. */
+    private static boolean isOlderThan(Replication own, Path directory) {
+        try {
+            return Long.parseLong(Files.readString(directory.resolve(GENERATION)))
+                    < own.generation();
+        } catch (IOException | NumberFormatException _) {
+            return false;
+        }
     }
 
     /** Does not block. */
@@ -202,7 +227,8 @@ public final class Standbys {
     /** Returns whether the directory has the files of this standby, in its term. */
     public static boolean belongsTo(Path directory, Replication own) {
         var name = String.valueOf(directory.getFileName());
-        return name.equals(own.id()) || name.startsWith(prefixOf(own));
+        return (name.equals(own.id()) || name.startsWith(prefixOf(own)))
+                && !isOlderThan(own, directory);
     }
 
     /** Those of an earlier cluster are left out, because they may be all that is left of a VM. */
@@ -213,8 +239,7 @@ public final class Standbys {
                                 list(root, "").stream(),
                                 list(importRoot(), Replication.TAKEN_OVER_PREFIX).stream())
                         .toList()) {
-            if (Files.exists(directory.resolve(OWNER))
-                    && Files.readString(directory.resolve(OWNER)).equals(cluster)) {
+            if (isOwnedBy(cluster, directory)) {
                 directories.add(directory);
             }
         }
@@ -226,7 +251,9 @@ public final class Standbys {
                 .keepSealsWhileUnlinking(() -> {
                     // Without a point, nothing takes the rest for a whole standby.
                     for (var entry : list(directory, "")) {
-                        if (!entry.endsWith(OWNER) && !entry.toString().endsWith(".raw")) {
+                        if (!entry.endsWith(OWNER)
+                                && !entry.endsWith(GENERATION)
+                                && !entry.toString().endsWith(".raw")) {
                             Directories.delete(entry);
                         }
                     }

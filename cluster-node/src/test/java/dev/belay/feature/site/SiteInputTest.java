@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.function.BiFunction;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,6 +65,43 @@ class SiteInputTest {
                         e ->
                                 assertThat(e.problem().detail())
                                         .containsAnyOf("must allow", "Only mirrored"));
+    }
+
+    @Test
+    void refusesSpecificationWithTooManyValuesBeforeParsingIt() {
+        assertThatThrownBy(() -> translate("'tags': [" + "[],".repeat(20_000) + "[]]"))
+                .isInstanceOfSatisfying(
+                        ProblemException.class,
+                        e -> assertThat(e.problem().detail()).contains("too large"));
+    }
+
+    @Test
+    void keepsOwnFileOnlyIfSourceHasNotChangedToAnother() {
+        var fields =
+                "{'name': 'web', 'memoryMiB': 64, 'kernel': '%s', 'initrd': '/srv/there/initrd', 'disks': ["
+                        + DISK
+                        + "]}";
+        var mapped =
+                translate(
+                        "'kernel': '/srv/there/vmlinuz', 'initrd': '/srv/there/initrd', 'disks': ["
+                                + DISK
+                                + "]");
+        var own =
+                mapped.withKernelBoot(
+                        Optional.of(new KernelBoot("/boot/vmlinuz", "/srv/here/initrd", "")));
+        BiFunction<String, VmSpec, VmSpec> follow =
+                (kernel, local) ->
+                        StandbySpecs.fromWire(
+                                fields.formatted(kernel).replace('\'', '"'),
+                                SITE,
+                                Optional.of(local));
+
+        assertThat(follow.apply("/opt/vmlinuz", own).kernelBoot().orElseThrow().kernel())
+                .isEqualTo("/boot/vmlinuz");
+        assertThatThrownBy(() -> follow.apply("/opt/vmlinuz-2", own))
+                .isInstanceOf(ProblemException.class);
+        assertThatThrownBy(() -> follow.apply("/opt/vmlinuz", mapped))
+                .isInstanceOf(ProblemException.class);
     }
 
     @Test

@@ -1170,7 +1170,8 @@ class StoredTypesTest {
                                 Optional.of(BRAVO),
                                 new Replication.Takeover(7, true, true, "canceled"),
                                 Optional.of(TIMESTAMP),
-                                Optional.of(new Replication.Lag(TIMESTAMP, "link down")))));
+                                Optional.of(new Replication.Lag(TIMESTAMP, "link down")),
+                                11)));
         samples.put("cluster.BackupsPaused/1", new BackupJobs.BackupsPaused(TIMESTAMP));
         samples.put("cluster.BackupsResumed/1", new BackupJobs.BackupsResumed(TIMESTAMP));
         samples.put(

@@ -49,7 +49,9 @@ final class VmSites {
                                                 context.at(),
                                                 request.spec(),
                                                 DesiredState.STOPPED)),
-                        request.replication().withRole(Role.STANDBY))
+                        request.replication()
+                                .withRole(Role.STANDBY)
+                                .withGeneration(context.at().toEpochMilli()))
                 .build();
     }
 
