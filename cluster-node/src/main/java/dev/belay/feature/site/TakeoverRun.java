@@ -147,10 +147,7 @@ record TakeoverRun(
             return current;
         }
         if (source.role() != Role.RELEASING) {
-            // Most data travels while the VM still runs.
-            var point = puller.pull(vm, files);
-            files.apply();
-            requireFit(point);
+            pullWhileRunning(files);
             steps.compareAndSet(0, 1);
             awaitOthers(other ->
                     other.spec().startAfter().contains(vm.name())
@@ -170,6 +167,20 @@ record TakeoverRun(
         }
         requireFit(last);
         return last;
+    }
+
+    /** Lets most data travel before the VM stops. */
+    private void pullWhileRunning(StandbyFiles files) throws IOException, GiveUp {
+        try {
+            var point = puller.pull(vm, files);
+            files.apply();
+            requireFit(point);
+        } catch (SiteClient.RefusedException e) {
+            // Without a mirror, such a VM can be read only once it has stopped.
+            if (!vm.spec().usesFastPath() || !String.valueOf(e.getMessage()).contains("fastPath")) {
+                throw e;
+            }
+        }
     }
 
     /** The request was checked against the last point, and the VM may have changed since. */
