@@ -65,7 +65,8 @@ class SecondSiteTest {
                 .isEqualTo(changes);
 
         assertThat(berlin.belay("vm list")).contains("Standby of hamburg");
-        assertThat(berlin.tryBelay("vm start web").output()).contains("belay site takeover web");
+        assertThat(berlin.tryBelay("vm start web").output())
+                .contains("belay site --lab berlin takeover web");
         assertThat(berlin.belay("site test web")).contains("passed its test");
         assertThat(berlin.belay("what-if --site hamburg"))
                 .contains("web can be taken over on alpha");

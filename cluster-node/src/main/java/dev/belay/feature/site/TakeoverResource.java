@@ -139,6 +139,16 @@ public final class TakeoverResource implements Resource {
                     "See: belay site list");
         }
         vms.forEach(vm -> requireSourceState(vm, isForced));
+        vms.stream()
+                .filter(vm ->
+                        !isForced
+                                && TakeoverRun.mustStopToBeRead(
+                                        vm,
+                                        monitor.statusOf(SiteContext.replicationOf(vm)).problem()))
+                .forEach(vm ->
+                        warnings.add(
+                                "%s has no mirror to be read from, so it is down while all changes since its last point travel."
+                                        .formatted(vm.name())));
         for (var shortage : memoryShortages(vms, isForced)) {
             if (!isForced) {
                 throw ProblemException.conflict(

@@ -66,6 +66,12 @@ record TakeoverRun(
                 point = fetchLastPoint(files, point);
             }
             var spec = specFor(point, files, moved);
+            // A source that has conceded would not start the VM again.
+            if (!isForced
+                    && !files.equals(moved)
+                    && monitor.claimOn(own).filter(claim -> !claim.role().isOwner()).isEmpty()) {
+                requireFit(point);
+            }
             var incarnations = SiteRights.incarnationsIn(context.reader().view());
             if (!isForced) {
                 awaitHandover(point);
@@ -165,7 +171,6 @@ record TakeoverRun(
         if (last.attempt() != own.takeover().attempt()) {
             throw new GiveUp("it was canceled at the source");
         }
-        requireFit(last);
         return last;
     }
 
@@ -176,11 +181,15 @@ record TakeoverRun(
             files.apply();
             requireFit(point);
         } catch (SiteClient.RefusedException e) {
-            // Without a mirror, such a VM can be read only once it has stopped.
-            if (!vm.spec().usesFastPath() || !String.valueOf(e.getMessage()).contains("fastPath")) {
+            if (!mustStopToBeRead(vm, String.valueOf(e.getMessage()))) {
                 throw e;
             }
         }
+    }
+
+    /** Returns whether the source refuses transfers because a VM on the fast path has no mirror. */
+    static boolean mustStopToBeRead(VmState.Present vm, String refusal) {
+        return vm.spec().usesFastPath() && refusal.contains("fastPath");
     }
 
     /** The request was checked against the last point, and the VM may have changed since. */
@@ -199,10 +208,22 @@ record TakeoverRun(
                         .filter(each -> each.name().equals(server))
                         .mapToLong(ClusterView.ServerView::freeMiB)
                         .sum();
-        if (point.shouldRun() && spec.memoryMiB() > Math.max(vm.spec().memoryMiB(), freeMiB)) {
+        long othersMiB =
+                context.sharedVms().stream()
+                        .filter(other ->
+                                !other.name().equals(vm.name())
+                                        && SiteContext.replicationOf(other).role()
+                                                == Role.TAKING_OVER
+                                        && SiteContext.replicationOf(other)
+                                                .server()
+                                                .equals(own.server()))
+                        .mapToLong(other -> other.spec().memoryMiB())
+                        .sum();
+        if (point.shouldRun()
+                && spec.memoryMiB() > Math.max(vm.spec().memoryMiB(), freeMiB - othersMiB)) {
             throw new GiveUp(
-                    "the VM now needs %d MiB of memory, and %s has %d MiB free"
-                            .formatted(spec.memoryMiB(), server, freeMiB));
+                    "the VM now needs %d MiB of memory, and %s has %d MiB left"
+                            .formatted(spec.memoryMiB(), server, Math.max(0, freeMiB - othersMiB)));
         }
     }
 
