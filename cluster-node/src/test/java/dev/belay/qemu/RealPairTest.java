@@ -872,6 +872,8 @@ class RealPairTest {
                     .until(() -> lab.qmp(lab.b, 2).migrationStatus().equals("completed"));
             awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
             memoryClient.awaitMoreReplies(10);
+            // The broken checkpoint stream must not overtake the claim that waits for the quorum.
+            assertThat(lab.b.events).noneMatch(ReplicaEvent.PeerLost.class::isInstance);
         }
     }
 

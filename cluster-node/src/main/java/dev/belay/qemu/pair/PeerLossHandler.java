@@ -202,6 +202,7 @@ public final class PeerLossHandler {
     void onPeerLost(String reason) {
         var replica = member.replica();
         PairState state;
+        boolean wasSilent;
         synchronized (this) {
             state = member.state();
             if (!state.hasCompletedSync()) {
@@ -211,6 +212,7 @@ public final class PeerLossHandler {
                 return;
             }
             peerLost = true;
+            wasSilent = outputBlocked;
             // A secondary's output is blocked from the start.
             if (state.isLockstep() && !state.isSecondary()) {
                 packetFilter.mute(replica.taps());
@@ -219,12 +221,14 @@ public final class PeerLossHandler {
         }
         // Report first, because clients are waiting for the resulting decision.
         var event = new ReplicaEvent.PeerLost(replica.replicaId(), state.peer(), reason);
-        if (state.isLockstep()) {
+        if (!state.isLockstep()) {
+            listener.accept(event);
+        } else if (!wasSilent) {
+            // After missed heartbeats, preparing the takeover breaks the connections. That claim
+            // must wait for the quorum (safety rule 7), and PairHeartbeats makes it.
             Thread.ofVirtual()
                     .name("lost-" + replica.replicaId().vm())
                     .start(() -> reportAfterProbing(event));
-        } else {
-            listener.accept(event);
         }
         prepareTakeoverAsync();
         log.warn("{} lost contact with {}: {}", replica.replicaId(), state.peer(), reason);
