@@ -27,6 +27,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -288,12 +289,30 @@ final class AlertService {
                         outbox.suppressOutdated(
                                 trackedConcernIds,
                                 concern -> AlertTracker.isSuperseded(concern, checker::outcome)));
-        var undeliveredConcernIds = undeliveredConcernIds();
-        deliveredAlerts.writeAsync(
-                tracker.openAlerts().stream()
-                        .filter(alert -> !undeliveredConcernIds.contains(alert.concern().id()))
-                        .toList(),
-                sentConcernIds());
+        saveDeliveredAlerts();
+    }
+
+    /**
+     * A problem whose resolution is still queued is saved as open, so that a restart sends that
+     * again.
+     */
+    private void saveDeliveredAlerts() {
+        var queued = outboxes().flatMap(outbox -> outbox.queuedAlerts().stream()).toList();
+        var alerts = new TreeMap<String, Alert>();
+        var sentHere = new HashSet<>(sentConcernIds());
+        for (var alert : queued) {
+            if (alert.isResolution()) {
+                alerts.put(
+                        alert.concern().id(),
+                        new Alert(Alert.Transition.OPENED, alert.concern(), alert.startedAt()));
+                sentHere.add(alert.concern().id());
+            }
+        }
+        tracker.openAlerts().forEach(alert -> alerts.put(alert.concern().id(), alert));
+        queued.stream()
+                .filter(alert -> !alert.isResolution())
+                .forEach(alert -> alerts.remove(alert.concern().id()));
+        deliveredAlerts.writeAsync(List.copyOf(alerts.values()), sentHere);
     }
 
     /**

@@ -56,7 +56,7 @@ final class DeliveredAlerts {
                     Threads.daemon("delivered-alerts").factory(),
                     new ThreadPoolExecutor.DiscardOldestPolicy());
 
-    private Optional<List<Alert>> lastWritten = Optional.empty();
+    private Optional<List<Object>> lastWritten = Optional.empty();
 
     DeliveredAlerts(Path dataDir) {
         file = dataDir.resolve("delivered-alerts.json");
@@ -84,8 +84,9 @@ final class DeliveredAlerts {
     }
 
     void writeAsync(List<Alert> alerts, Set<String> sentHere) {
-        if (!lastWritten.equals(Optional.of(alerts))) {
-            lastWritten = Optional.of(alerts);
+        Optional<List<Object>> content = Optional.of(List.of(alerts, sentHere));
+        if (!lastWritten.equals(content)) {
+            lastWritten = content;
             writer.execute(() -> {
                 try {
                     var entries = JSON.createArrayNode();

@@ -148,6 +148,28 @@ class StoredChannelsTest {
     }
 
     @Test
+    void remembersUndeliveredResolutionForItsNextStart(@TempDir Path directory) {
+        var self = new ServerName("alpha");
+        var concern = Concern.notice("access/old", Concern.Kind.ACCESS, "Old problem", "", "");
+        var delivered = new DeliveredAlerts(directory);
+        delivered.writeAsync(
+                List.of(new Alert(Alert.Transition.OPENED, concern, Instant.EPOCH)), Set.of());
+        await().until(() -> !delivered.read(self).openAlerts().isEmpty());
+        set("url: http://127.0.0.1:1/unused");
+        var service = newService(directory);
+
+        await().until(() -> {
+            service.evaluate();
+            return service.undeliveredConcernIds().contains("access/old");
+        });
+
+        assertThat(service.trackedConcernIds()).doesNotContain("access/old");
+        await().until(() -> delivered.read(self).sentBy(self).contains("access/old"));
+        node.send("DELETE", "/api/v1/alert-channels/ops", "", "");
+        assertThat(service.sendTestAlert()).isEmpty();
+    }
+
+    @Test
     void forgetsDeliveredAlertsOnlyWhenItIsCertainThatNoChannelExists(@TempDir Path directory) {
         var concern = Concern.notice("old", Concern.Kind.ALERTS, "Old problem", "", "");
         var delivered = new DeliveredAlerts(directory);
