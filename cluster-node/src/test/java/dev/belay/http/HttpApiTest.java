@@ -88,7 +88,8 @@ class HttpApiTest {
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
                 .filter(name ->
-                        !List.of("spec", "pending", "declined", "healthState").contains(name))
+                        !List.of("spec", "pending", "declined", "healthState", "standbyOf")
+                                .contains(name))
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))
                 .containsExactlyInAnyOrderElementsOf(expectedFields)
