@@ -2,6 +2,7 @@ package dev.belay.system;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import dev.belay.http.Resource;
 import org.junit.jupiter.api.Test;
@@ -104,6 +105,7 @@ class ModuleBoundariesTest {
                         // over VMs from libvirt.
                         "dev.belay.importer.disk",
                         "dev.belay.adoption",
+                        "dev.belay.feature.site",
                         "dev.belay.doctor..")
                 // These benchmarks run QEMU without Belay, as a baseline.
                 .and()
@@ -111,6 +113,21 @@ class ModuleBoundariesTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("dev.belay.qemu..")
+                .check(CLASSES);
+    }
+
+    /** A standby has no QEMU process, but its files are in the hypervisor's disk directory. */
+    @Test
+    void sitesUseOnlyStandbysOfQemuPackage() {
+        noClasses()
+                .that()
+                .resideInAPackage("dev.belay.feature.site")
+                .should()
+                .dependOnClassesThat(
+                        JavaClass.Predicates.resideInAPackage("dev.belay.qemu..")
+                                .and(
+                                        JavaClass.Predicates.resideOutsideOfPackage(
+                                                "dev.belay.qemu.site")))
                 .check(CLASSES);
     }
 

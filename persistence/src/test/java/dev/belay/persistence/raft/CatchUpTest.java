@@ -180,7 +180,8 @@ class CatchUpTest {
 
     private SpareSnapshot spareOf(String voter) throws IOException {
         return new SpareSnapshot(
-                newestFile(voter, SNAPSHOT).getParent(), DamageNotice.in(directory.resolve(voter)));
+                newestFile(voter, SNAPSHOT).resolveSibling(""),
+                DamageNotice.in(directory.resolve(voter)));
     }
 
     @Test
