@@ -306,6 +306,14 @@ final class SiteWalk {
         trace.add("all faults end");
         Stream.of(first, second).filter(site -> !site.isOn).forEach(SiteModel::powerOn);
         for (int round = 0; round < SETTLING_ROUNDS; round++) {
+            if (round == SETTLING_ROUNDS / 4
+                    && Stream.of(first, second)
+                            .allMatch(site -> site.own().role() == Role.STANDBY)) {
+                // A takeover was canceled after the handover. The alert asks for another, at either
+                // site.
+                (random.nextBoolean() ? first : second)
+                        .send(new SiteInput.BeginTakeover(Optional.empty()));
+            }
             for (var site : List.of(first, second)) {
                 workOf(site).forEach(Runnable::run);
                 while (!messages.isEmpty()) {
