@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /**
  * One of two sites that share a VM. The production {@link VmStateMachine} decides; its servers are
@@ -50,7 +51,7 @@ final class SiteModel {
                                             64)));
     private static final ServerName HOST = new ServerName("alpha");
     private static final ServerName SPARE = new ServerName("beta");
-    private static final Instant NOW = Instant.parse("2026-11-01T12:00:00Z");
+    private static final Instant START = Instant.parse("2026-11-01T12:00:00Z");
 
     final String name;
     VmState state = VmEventHandler.INITIAL_STATE;
@@ -65,15 +66,21 @@ final class SiteModel {
     private int spareBoots = 1;
     private final Set<VmAction> actions = new LinkedHashSet<>();
     private final Consumer<String> trace;
+    private final LongSupplier minutes;
 
     /**
      * What a standby holds. The attempt is that of the takeover for which the VM was stopped, or 0.
      */
     record Point(long data, long attempt, boolean shouldRun) {}
 
-    SiteModel(String name, Consumer<String> trace) {
+    SiteModel(String name, LongSupplier minutes, Consumer<String> trace) {
         this.name = name;
+        this.minutes = minutes;
         this.trace = trace;
+    }
+
+    private Instant now() {
+        return START.plusSeconds(60 * minutes.getAsLong());
     }
 
     VmState.Present present() {
@@ -85,7 +92,7 @@ final class SiteModel {
     }
 
     Claim claim() {
-        return Claim.of(present(), Optional.empty(), NOW);
+        return Claim.of(present(), Optional.empty(), now());
     }
 
     Replication.Trusted host() {
@@ -104,7 +111,8 @@ final class SiteModel {
         return new ClusterView(
                 List.of(
                         serverView(host(), Optional.empty()),
-                        serverView(spare(), Optional.of(new ServerState.Maintenance(NOW, false)))));
+                        serverView(
+                                spare(), Optional.of(new ServerState.Maintenance(START, false)))));
     }
 
     private static ClusterView.ServerView serverView(
@@ -126,7 +134,7 @@ final class SiteModel {
     /** Returns false if the input is refused. */
     boolean send(VmInput input) {
         var decision =
-                VmStateMachine.decide(state, new VmDecisionContext(NOW, name, view()), input);
+                VmStateMachine.decide(state, new VmDecisionContext(now(), name, view()), input);
         if (decision instanceof Decision.Accepted<VmEvent, VmAction>(var events, var newActions)) {
             events.forEach(event -> state = VmEventHandler.apply(state, event));
             actions.addAll(newActions);
@@ -190,7 +198,7 @@ final class SiteModel {
                 new VmInput.FenceProved(
                         server,
                         incarnation,
-                        new FencingProof(FencingProof.Kind.REBOOTED, "", NOW)));
+                        new FencingProof(FencingProof.Kind.REBOOTED, "", now())));
     }
 
     void rebootHost() {

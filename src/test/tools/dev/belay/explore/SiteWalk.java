@@ -38,8 +38,9 @@ final class SiteWalk {
     private final Random random;
     private final Mistake mistake;
     private final List<String> trace = new ArrayList<>();
-    private final SiteModel first = new SiteModel("hamburg", trace::add);
-    private final SiteModel second = new SiteModel("berlin", trace::add);
+    private long minutes;
+    private final SiteModel first = new SiteModel("hamburg", () -> minutes, trace::add);
+    private final SiteModel second = new SiteModel("berlin", () -> minutes, trace::add);
     private final List<Message> messages = new ArrayList<>();
     private long writeCount;
     private long acknowledged;
@@ -81,6 +82,7 @@ final class SiteWalk {
     }
 
     private void step(SiteModel site) {
+        minutes++;
         int dice = random.nextInt(100);
         if (!site.isOn) {
             if (dice < 8) {

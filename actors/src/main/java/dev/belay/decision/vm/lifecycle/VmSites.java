@@ -18,6 +18,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -341,7 +342,7 @@ final class VmSites {
         record(
                 disownDisks(builder, withLocalSettings(request.spec(), builder.vm().spec())),
                 own.withRole(Role.SOURCE)
-                        .withTerm(own.term() + 1)
+                        .withTerm(nextTerm(own, builder.at()))
                         // An admin's confirmation says nothing about the time after it.
                         .withTrusted(
                                 own.takeover().forced() ? own.trusted() : request.incarnations())
@@ -355,6 +356,14 @@ final class VmSites {
                                 List.of())
                         : builder)
                 .build();
+    }
+
+    /**
+     * Both sites may force a takeover without hearing of the other's. The later one has the newer
+     * writes, and must win.
+     */
+    private static long nextTerm(Replication own, Instant at) {
+        return Math.max(own.term() + 1, own.takeover().forced() ? at.getEpochSecond() : 0);
     }
 
     /** The name, level and placement belong to each site. */
