@@ -107,11 +107,19 @@ public final class PeerLossHandler {
         leavingPair = true;
     }
 
-    /** Reports the loss that the previous member for the same peer has seen, if any. */
+    /** Takes on the loss that the previous member for the same peer has seen, if any. */
     public void inheritLoss(PeerLossHandler previous) {
         if (previous.hasSeenLoss()) {
+            boolean wasSilent = previous.isOutputBlocked();
+            synchronized (this) {
+                outputBlocked |= wasSilent;
+            }
             onPeerLost("contact was lost during a change of roles");
         }
+    }
+
+    private synchronized boolean isOutputBlocked() {
+        return outputBlocked;
     }
 
     private synchronized boolean hasSeenLoss() {
@@ -219,19 +227,23 @@ public final class PeerLossHandler {
                 writePeerLostMarker();
             }
         }
-        // Report first, because clients are waiting for the resulting decision.
-        var event = new ReplicaEvent.PeerLost(replica.replicaId(), state.peer(), reason);
-        if (!state.isLockstep()) {
-            listener.accept(event);
-        } else if (!wasSilent) {
-            // After missed heartbeats, preparing the takeover breaks the connections. That claim
-            // must wait for the quorum (safety rule 7), and PairHeartbeats makes it.
-            Thread.ofVirtual()
-                    .name("lost-" + replica.replicaId().vm())
-                    .start(() -> reportAfterProbing(event));
+        // After missed heartbeats, the claim must wait for the quorum (safety rule 7), and
+        // PairHeartbeats makes it. Otherwise report first, because clients are waiting.
+        if (!wasSilent) {
+            report(new ReplicaEvent.PeerLost(replica.replicaId(), state.peer(), reason), state);
         }
         prepareTakeoverAsync();
         log.warn("{} lost contact with {}: {}", replica.replicaId(), state.peer(), reason);
+    }
+
+    private void report(ReplicaEvent.PeerLost event, PairState state) {
+        if (state.isLockstep()) {
+            Thread.ofVirtual()
+                    .name("lost-" + event.replicaId().vm())
+                    .start(() -> reportAfterProbing(event));
+        } else {
+            listener.accept(event);
+        }
     }
 
     /** A QEMU that was told to exit still answers commands while it closes its connections. */
