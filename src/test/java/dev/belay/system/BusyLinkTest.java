@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.TestVm;
@@ -47,24 +46,12 @@ class BusyLinkTest {
     }
 
     private static ObjectNode spec(String address) {
-        var spec =
-                JsonNodeFactory.instance
-                        .objectNode()
-                        .put("name", VM)
-                        .put("memoryMiB", 128)
-                        .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
-                        .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
-                        .put(
-                                "commandLine",
-                                TestVm.KERNEL_OPTIONS
-                                        + " belay.shell=10 belay.ip="
-                                        + address
-                                        + "/24");
+        var spec = TestVm.disklessSpec(VM, address, "belay.shell=10");
         var disks = spec.putArray("disks");
         for (var name : List.of("data", "scratch")) {
             disks.addObject().put("name", name).put("kind", "mirrored").put("sizeMiB", 128);
         }
-        spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
+
         return spec;
     }
 }

@@ -224,26 +224,12 @@ record ClusterDriver(Lab lab) {
     /** Creates a test guest with a mirrored disk and a shell, and waits until it has booted. */
     GuestClient createVmWithShell(String name, String extraFieldsJson) throws IOException {
         var spec = (ObjectNode) Mappers.PLAIN.readTree(extraFieldsJson.replace('\'', '"'));
-        spec.put("name", name)
-                .put("memoryMiB", 128)
-                .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
-                .put("initrd", System.getenv("BELAY_GUEST_INITRD"));
         spec.withObject("/disks/0").put("name", "data").put("kind", "mirrored").put("sizeMiB", 32);
         var vm =
                 lab.createVm(
                         name,
-                        address -> {
-                            spec.putArray("nics")
-                                    .addObject()
-                                    .put("bridge", "br0")
-                                    .put("address", address);
-                            return spec.put(
-                                    "commandLine",
-                                    TestVm.KERNEL_OPTIONS
-                                            + " belay.shell=10 belay.ip="
-                                            + address
-                                            + "/24");
-                        });
+                        address ->
+                                spec.setAll(TestVm.disklessSpec(name, address, "belay.shell=10")));
         var guest = new GuestClient(vm.address());
         awaitReachable(guest);
         return guest;

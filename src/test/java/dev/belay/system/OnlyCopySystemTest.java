@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.linesOf;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import dev.belay.os.TimeMark;
@@ -129,23 +128,7 @@ class OnlyCopySystemTest {
                 lab.createVm(
                         name,
                         address -> {
-                            var spec =
-                                    JsonNodeFactory.instance
-                                            .objectNode()
-                                            .put("name", name)
-                                            .put("memoryMiB", 128)
-                                            .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
-                                            .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
-                                            .put(
-                                                    "commandLine",
-                                                    TestVm.KERNEL_OPTIONS
-                                                            + " belay.ip="
-                                                            + address
-                                                            + "/24");
-                            spec.putArray("nics")
-                                    .addObject()
-                                    .put("bridge", "br0")
-                                    .put("address", address);
+                            var spec = TestVm.disklessSpec(name, address, "");
                             var disks = spec.putArray("disks");
                             disks.addObject()
                                     .put("name", "data")

@@ -3,6 +3,7 @@ package dev.belay.bench;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
+import dev.belay.lab.TestVm;
 import dev.belay.os.Await;
 import java.io.IOException;
 import java.net.http.HttpClient;
@@ -106,7 +107,9 @@ final class BackupProofBench {
                 lab.createVm(
                                 VM,
                                 own -> {
-                                    var spec = BenchGuest.spec(VM, own, "").put("guestAgent", true);
+                                    var spec =
+                                            TestVm.disklessSpec(VM, own, "")
+                                                    .put("guestAgent", true);
                                     spec.putArray("disks")
                                             .addObject()
                                             .put("name", "data")

@@ -7,6 +7,7 @@ import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
+import dev.belay.lab.TestVm;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
@@ -92,7 +93,7 @@ final class SiteBench implements Callable<Integer> {
                 lab.createVm(
                                 name,
                                 own -> {
-                                    var spec = BenchGuest.spec(name, own, " belay.shell=10");
+                                    var spec = TestVm.disklessSpec(name, own, "belay.shell=10");
                                     spec.putArray("disks")
                                             .addObject()
                                             .put("name", "data")

@@ -75,6 +75,28 @@ public record TestVm(
         return new TestVm(name, level, memoryMib, disk, bootsGuest, bootTimeout, enabled);
     }
 
+    /**
+     * Returns the specification of a test guest without disks, for callers that add their own.
+     *
+     * @param kernelOptions such as {@code belay.shell=10}, or empty
+     */
+    public static ObjectNode disklessSpec(String name, String address, String kernelOptions) {
+        var spec =
+                LabStore.JSON
+                        .createObjectNode()
+                        .put("name", name)
+                        .put("memoryMiB", 128)
+                        .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
+                        .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
+                        .put(
+                                "commandLine",
+                                "%s belay.ip=%s/24 %s"
+                                        .formatted(KERNEL_OPTIONS, address, kernelOptions)
+                                        .strip());
+        spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
+        return spec;
+    }
+
     /** Returns the body of the API request that creates this VM. */
     ObjectNode toSpecJson(LabState lab, String address, Path sharedDirectory) {
         var spec = LabStore.JSON.createObjectNode();
