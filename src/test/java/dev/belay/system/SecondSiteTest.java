@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -284,6 +285,41 @@ class SecondSiteTest {
         berlin.lab().cutPower("alpha");
         berlin.lab().start("alpha");
         berlin.awaitReachable(guest);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+    }
+
+    @Test
+    void fastPathVmFailsBackOnceItFits() throws IOException {
+        sites.link().pair();
+        var guest = hamburg.createVmWithShell("web", "{'disks': [{'fastPath': true}]}");
+        new ChecksummedVm(hamburg, "web", guest).awaitProtected();
+        hamburg.belay("vm replicate web --to berlin --every 1d");
+        awaitNewPoint(berlin, "web");
+
+        // Only the last transfer shows that the VM has outgrown the standby's server.
+        int freeMiB =
+                berlin.lab().get("/api/v1/overview").orElseThrow().findValue("freeMiB").asInt();
+        berlin.lab().createVm(TestVm.of("filler").withoutGuest().withMemoryMib(freeMiB - 200));
+        hamburg.belay("vm stop web --wait");
+        hamburg.belay("vm change web --memory 256");
+        hamburg.belay("vm start web --wait");
+        new ChecksummedVm(hamburg, "web", guest).awaitProtected();
+        long epoch = hamburg.epoch("web");
+        assertThat(berlin.tryBelay("site takeover web").output()).contains("now needs 256 MiB");
+        assertThat(hamburg.epoch("web")).isEqualTo(epoch);
+        berlin.deleteVm("filler");
+        assertThat(berlin.belay("site takeover web")).doesNotContain("has no mirror");
+
+        berlin.awaitReachable(guest);
+        assertThat(guest.appendLineToDisk("without a mirror")).contains(1L);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() ->
+                        TwoSites.replication(hamburg, "web")
+                                .path("role")
+                                .asText()
+                                .equals("STANDBY"));
+        assertThat(hamburg.belay("site takeover web")).contains("has no mirror to be read from");
+        hamburg.awaitReachable(guest);
         assertThat(guest.diskLineCount()).isEqualTo(1);
     }
 

@@ -14,6 +14,7 @@ import java.util.function.Function;
  *
  * @param attempt the latest takeover that the site knows
  * @param hasDisks false for a source that has not run yet
+ * @param mustStopToBeRead whether the VM runs on the fast path, and has no mirror to be read from
  * @param ageSeconds of a standby's newest point; empty if it has none, or its server is down
  * @param idleSeconds since a standby last received data or a point; empty if its server is down
  * @param percent the progress of a running transfer
@@ -27,6 +28,7 @@ public record Claim(
         long attempt,
         boolean stopped,
         boolean hasDisks,
+        boolean mustStopToBeRead,
         Optional<Integer> ageSeconds,
         Optional<Integer> idleSeconds,
         Optional<Integer> percent,
@@ -60,11 +62,20 @@ public record Claim(
                 own.takeover().attempt(),
                 state instanceof VmState.Stopped,
                 hasDisks(state.vm()),
+                mustStopToBeRead(state),
                 status.flatMap(StandbyStatus::pointAt).map(secondsSince),
                 status.flatMap(StandbyStatus::activeAt).map(secondsSince),
                 status.flatMap(StandbyStatus::percent),
                 status.map(StandbyStatus::problem).orElse(""),
                 status.map(StandbyStatus::obstacle).orElse(""));
+    }
+
+    private static boolean mustStopToBeRead(VmState.Present state) {
+        return state.spec().usesFastPath()
+                && state.vm().mirror().isEmpty()
+                && (state instanceof VmState.Running
+                        || state instanceof VmState.Pairing
+                        || state instanceof VmState.Syncing);
     }
 
     public static boolean hasDisks(Vm vm) {

@@ -3,6 +3,7 @@ package dev.belay.feature.site;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Replication.Role;
 import dev.belay.decision.SiteInput;
+import dev.belay.decision.site.Claim;
 import dev.belay.decision.site.SiteSteps;
 import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.VmState;
@@ -142,9 +143,9 @@ public final class TakeoverResource implements Resource {
         vms.stream()
                 .filter(vm ->
                         !isForced
-                                && TakeoverRun.mustStopToBeRead(
-                                        vm,
-                                        monitor.statusOf(SiteContext.replicationOf(vm)).problem()))
+                                && monitor.claimOn(SiteContext.replicationOf(vm))
+                                        .filter(Claim::mustStopToBeRead)
+                                        .isPresent())
                 .forEach(vm ->
                         warnings.add(
                                 "%s has no mirror to be read from, so it is down while all changes since its last point travel."

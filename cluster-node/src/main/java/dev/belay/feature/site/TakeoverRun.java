@@ -153,7 +153,9 @@ record TakeoverRun(
             return current;
         }
         if (source.role() != Role.RELEASING) {
-            pullWhileRunning(files);
+            if (!source.mustStopToBeRead()) {
+                pullWhileRunning(files);
+            }
             steps.compareAndSet(0, 1);
             awaitOthers(other ->
                     other.spec().startAfter().contains(vm.name())
@@ -176,20 +178,9 @@ record TakeoverRun(
 
     /** Lets most data travel before the VM stops. */
     private void pullWhileRunning(StandbyFiles files) throws IOException, GiveUp {
-        try {
-            var point = puller.pull(vm, files);
-            files.apply();
-            requireFit(point);
-        } catch (SiteClient.RefusedException e) {
-            if (!mustStopToBeRead(vm, String.valueOf(e.getMessage()))) {
-                throw e;
-            }
-        }
-    }
-
-    /** Returns whether the source refuses transfers because a VM on the fast path has no mirror. */
-    static boolean mustStopToBeRead(VmState.Present vm, String refusal) {
-        return vm.spec().usesFastPath() && refusal.contains("fastPath");
+        var point = puller.pull(vm, files);
+        files.apply();
+        requireFit(point);
     }
 
     /** The request was checked against the last point, and the VM may have changed since. */

@@ -151,6 +151,7 @@ class SiteInputTest {
                         7,
                         true,
                         true,
+                        false,
                         Optional.of(4),
                         Optional.empty(),
                         Optional.empty(),

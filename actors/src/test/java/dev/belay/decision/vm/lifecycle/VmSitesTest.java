@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Replication;
 import dev.belay.decision.Replication.Role;
+import dev.belay.decision.Samples;
 import dev.belay.decision.SiteInput;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -101,6 +102,12 @@ class VmSitesTest {
         assertThat(refusal(takenOver(), new VmInput.ChangeSpec(TAKEN_OVER_SPEC.withCpus(4))))
                 .isEmpty();
         assertThat(SiteRights.standbyServer(((VmState.Present) takenOver()).vm())).contains(BETA);
+    }
+
+    @Test
+    void forcedTakeoverOutranksEveryEarlierHandover() {
+        assertThat(((VmState.Present) takenOver()).vm().replication().orElseThrow().term())
+                .isEqualTo(Samples.NOW.getEpochSecond());
     }
 
     @Test
