@@ -1,7 +1,8 @@
 package dev.belay.replica;
 
 /** Thrown when a hypervisor operation fails. The message is written for the operator. */
-public sealed class HypervisorException extends RuntimeException permits BusyGuestException {
+public sealed class HypervisorException extends RuntimeException
+        permits BusyGuestException, PeerSilentException {
     private final boolean retryableElsewhere;
     private final boolean neverRan;
     private final boolean rolledBack;

@@ -19,6 +19,7 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.FutureFailures;
 import dev.belay.os.TimeMark;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
@@ -289,9 +290,14 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
 
     private void reportWhenDone(
             VmAction.ConversionCommand step, CompletionStage<VmInput.ConversionReport> work) {
+        var reportedWork =
+                work.exceptionallyCompose(failure ->
+                        unwrap(failure) instanceof PeerSilentException
+                                ? new CompletableFuture<>()
+                                : CompletableFuture.failedFuture(failure));
         getContext()
                 .pipeToSelf(
-                        work,
+                        reportedWork,
                         (report, failure) ->
                                 new ReplicaInput.ConversionStepEnded(
                                         step,

@@ -23,6 +23,7 @@ import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
+import dev.belay.replica.PeerSilentException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -177,6 +178,9 @@ record PrimaryConverter(
                         ? pairs.replace(
                                 previous, plainState.withConversion(previous.state().conversion()))
                         : previous;
+        if (member.peerLossHandler().wasPeerSilent()) {
+            throw new PeerSilentException();
+        }
         if (!member.peerLossHandler().isPeerHealthy()) {
             throw new HypervisorException("the servers lost contact", true);
         }

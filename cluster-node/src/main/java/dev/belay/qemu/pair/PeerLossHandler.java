@@ -110,7 +110,7 @@ public final class PeerLossHandler {
     /** Takes on the loss that the previous member for the same peer has seen, if any. */
     public void inheritLoss(PeerLossHandler previous) {
         if (previous.hasSeenLoss()) {
-            boolean wasSilent = previous.isOutputBlocked();
+            boolean wasSilent = previous.wasPeerSilent();
             synchronized (this) {
                 outputBlocked |= wasSilent;
             }
@@ -118,7 +118,8 @@ public final class PeerLossHandler {
         }
     }
 
-    private synchronized boolean isOutputBlocked() {
+    /** Returns whether the peer's heartbeats have stopped at any time. */
+    public synchronized boolean wasPeerSilent() {
         return outputBlocked;
     }
 
