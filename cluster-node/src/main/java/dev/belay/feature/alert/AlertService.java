@@ -308,10 +308,14 @@ final class AlertService {
                 sentHere.add(alert.concern().id());
             }
         }
-        tracker.openAlerts().forEach(alert -> alerts.put(alert.concern().id(), alert));
-        queued.stream()
-                .filter(alert -> !alert.isResolution())
-                .forEach(alert -> alerts.remove(alert.concern().id()));
+        var undeliveredIds =
+                queued.stream()
+                        .filter(alert -> !alert.isResolution())
+                        .map(alert -> alert.concern().id())
+                        .collect(toSet());
+        tracker.openAlerts().stream()
+                .filter(alert -> !undeliveredIds.contains(alert.concern().id()))
+                .forEach(alert -> alerts.put(alert.concern().id(), alert));
         deliveredAlerts.writeAsync(List.copyOf(alerts.values()), sentHere);
     }
 
