@@ -1,9 +1,11 @@
 package dev.belay.decision.site;
 
+import dev.belay.decision.MirrorStep;
 import dev.belay.decision.Replication;
 import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.spec.DiskKind;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -71,8 +73,13 @@ public record Claim(
     }
 
     private static boolean mustStopToBeRead(VmState.Present state) {
-        return state.spec().usesFastPath()
-                && state.vm().mirror().isEmpty()
+        boolean hasReadableMirror =
+                state.vm().mirror().isPresent()
+                        && !(state instanceof VmState.Syncing syncing
+                                && syncing.isAt(MirrorStep.COPY));
+        return state.spec().disks().stream()
+                        .anyMatch(disk -> disk.fastPath() && disk.kind() == DiskKind.MIRRORED)
+                && !hasReadableMirror
                 && (state instanceof VmState.Running
                         || state instanceof VmState.Pairing
                         || state instanceof VmState.Syncing);

@@ -4,6 +4,7 @@ import dev.belay.decision.Replication;
 import dev.belay.decision.Replication.Role;
 import dev.belay.decision.SiteInput;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.site.Claim;
 import dev.belay.decision.site.SiteSteps;
 import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.VmState;
@@ -69,7 +70,7 @@ record TakeoverRun(
             // A source that has conceded would not start the VM again.
             if (!isForced
                     && !files.equals(moved)
-                    && monitor.claimOn(own).filter(claim -> !claim.role().isOwner()).isEmpty()) {
+                    && freshClaim().filter(claim -> claim.role().isOwner()).isPresent()) {
                 requireFit(point);
             }
             var incarnations = SiteRights.incarnationsIn(context.reader().view());
@@ -139,11 +140,8 @@ record TakeoverRun(
 
     private Point stopAndPull(StandbyFiles files, Point current, AtomicInteger steps)
             throws IOException, GiveUp {
-        if (monitor.poll(own.site()).isEmpty()) {
-            throw new IOException(monitor.linkTo(own.site()).problem());
-        }
         var source =
-                monitor.claimOn(own)
+                freshClaim()
                         .orElseThrow(() ->
                                 new GiveUp(
                                         "the source no longer has the VM. To start the newest point: belay site takeover %s --source-is-off"
@@ -174,6 +172,13 @@ record TakeoverRun(
             throw new GiveUp("it was canceled at the source");
         }
         return last;
+    }
+
+    private Optional<Claim> freshClaim() throws IOException {
+        if (monitor.poll(own.site()).isEmpty()) {
+            throw new IOException(monitor.linkTo(own.site()).problem());
+        }
+        return monitor.claimOn(own);
     }
 
     /** Lets most data travel before the VM stops. */
@@ -208,6 +213,10 @@ record TakeoverRun(
                                         && SiteContext.replicationOf(other)
                                                 .server()
                                                 .equals(own.server()))
+                        .filter(other ->
+                                monitor.claimOn(SiteContext.replicationOf(other))
+                                        .filter(Claim::stopped)
+                                        .isEmpty())
                         .mapToLong(other -> other.spec().memoryMiB())
                         .sum();
         if (point.shouldRun()
