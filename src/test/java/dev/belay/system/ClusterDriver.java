@@ -229,7 +229,7 @@ record ClusterDriver(Lab lab) {
                 lab.createVm(
                         name,
                         address ->
-                                spec.setAll(TestVm.disklessSpec(name, address, "belay.shell=10")));
+                                TestVm.disklessSpec(name, address, "belay.shell=10").setAll(spec));
         var guest = new GuestClient(vm.address());
         awaitReachable(guest);
         return guest;

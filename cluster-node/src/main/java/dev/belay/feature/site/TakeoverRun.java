@@ -215,7 +215,8 @@ record TakeoverRun(
                                                 .equals(own.server()))
                         .filter(other ->
                                 monitor.claimOn(SiteContext.replicationOf(other))
-                                        .filter(Claim::stopped)
+                                        .filter(claim ->
+                                                claim.role() == Role.SOURCE && claim.stopped())
                                         .isEmpty())
                         .mapToLong(other -> other.spec().memoryMiB())
                         .sum();
