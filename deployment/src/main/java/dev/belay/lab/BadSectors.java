@@ -23,8 +23,8 @@ import java.util.List;
 record BadSectors(Path backingImage, Path backingMountPoint, long imageBytes) {
     private static final String BAD_BLOCK_FILE = "bad-block";
 
-    /** XFS needs some of the space that it reports as free to record an allocation. */
-    private static final long ALLOCATION_MARGIN_BYTES = 64 << 20;
+    /** XFS keeps some of the space that it reports as free: on Linux 7.3, nearly 1%. */
+    private static final int ALLOCATION_MARGIN_DIVISOR = 64;
 
     static void requireTools() {
         if (!Shell.isInstalled("mkfs.xfs") || !Shell.isInstalled("xfs_io")) {
@@ -62,7 +62,8 @@ record BadSectors(Path backingImage, Path backingMountPoint, long imageBytes) {
     private void allocateLastBlock() throws IOException {
         var file = badBlockFile();
         long freeBytes = Files.getFileStore(backingMountPoint).getUsableSpace();
-        fallocate("--offset=0", (freeBytes - ALLOCATION_MARGIN_BYTES) / BLOCK_BYTES * BLOCK_BYTES);
+        long marginBytes = imageBytes / ALLOCATION_MARGIN_DIVISOR;
+        fallocate("--offset=0", (freeBytes - marginBytes) / BLOCK_BYTES * BLOCK_BYTES);
         var highest =
                 FileExtent.listAll(file).stream()
                         .max(Comparator.comparingLong(FileExtent::deviceEnd))
