@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,6 +36,12 @@ class TransferTest {
     private int firstTrackedSnapshot;
     private long freeBytes = Long.MAX_VALUE;
     private long receivedBytes;
+
+    /** Each test's snapshots take a third of the heap, and its instance can outlive it. */
+    @AfterEach
+    void releaseSnapshots() {
+        snapshots.clear();
+    }
 
     private interface Link {
         byte[] pass(TransferRequest request, byte[] answer) throws IOException;
