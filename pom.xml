@@ -274,6 +274,12 @@
         <artifactId>angus-mail</artifactId>
         <version>2.0.5</version>
       </dependency>
+      <!-- Alerts as SNMP traps and informs, with the authentication and encryption of version 3. -->
+      <dependency>
+        <groupId>org.snmp4j</groupId>
+        <artifactId>snmp4j</artifactId>
+        <version>3.13.2</version>
+      </dependency>
       <!-- The APIs that Angus Mail implements. -->
       <dependency>
         <groupId>jakarta.mail</groupId>

@@ -11,6 +11,7 @@
 #   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
 #   need_nut     BELAY_NUT
+#   need_receivers  BELAY_RECEIVERS
 #   need_restic  (only installs a package)
 #   need_totp    (only installs a package)
 #   need_xfs     (only installs a package)
@@ -76,6 +77,12 @@ need_tunnel() {
 need_nut() {
   BELAY_NUT=${BELAY_NUT:-$("$belay_deployment/setup/nut.sh")} || exit
   export BELAY_NUT
+}
+
+need_receivers() {
+  need_packages openssl
+  BELAY_RECEIVERS=${BELAY_RECEIVERS:-$("$belay_deployment/setup/receivers.sh")} || exit
+  export BELAY_RECEIVERS
 }
 
 need_restic() { need_packages restic; }

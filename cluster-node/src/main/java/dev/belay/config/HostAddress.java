@@ -117,7 +117,8 @@ public final class HostAddress {
                 : validate(text, "set the port in belay.alerts.mail.port");
     }
 
-    private static Optional<String> validate(String text, String portHint) {
+    /** The hint says where a port belongs. */
+    public static Optional<String> validate(String text, String portHint) {
         var portMatcher = WITH_PORT.matcher(text);
         if (portMatcher.matches()) {
             return Optional.of(

@@ -12,6 +12,7 @@ import dev.belay.feature.access.AccountCache;
 import dev.belay.feature.access.CatchUpGuard;
 import dev.belay.feature.access.RemoteEndpoint;
 import dev.belay.feature.activity.ActivityFeature;
+import dev.belay.feature.activity.ActivityLog;
 import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.backup.BackupFeature;
@@ -137,13 +138,16 @@ final class Features {
         addAndStart(
                 StatusFeature.of(
                         node, dependencies.feed(), dependencies.leaseRenewer(), history::size));
-        addAndStartAfterCatchUp(ActivityFeature.of(node, dependencies.feed()));
+        var activity = new ActivityLog(dependencies.feed());
+        addAndStartAfterCatchUp(ActivityFeature.of(node, activity));
         addAndStartAfterCatchUp(DrillFeature.of(node, dependencies.drills()));
         addAndStartAfterCatchUp(BackupFeature.of(node));
         addAndStartAfterCatchUp(SiteFeature.of(node, dependencies.standbys()));
         addAndStartAfterCatchUp(ShutdownFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
-        addAndStartAfterCatchUp(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
+        addAndStartAfterCatchUp(
+                AlertFeature.of(
+                        node, configuredEndpoint, this::allowsRemoteLogin, activity::since));
         var endpoint =
                 node.settings()
                         .savedMembers()

@@ -71,6 +71,6 @@ export const clusterOrders = {
   testAlerts: () => ({
     label: 'Send test alert', title: 'Send a test alert', text: 'The node that serves this page sends it through all of its channels.', path: 'alerts/test',
     result: (/** @type {{way: string, fault: string, said: string}[]} */ all) =>
-      items(all.map(({ way, fault, said }) => item(way, fault || said, fault ? '✕ failed' : '✓ sent')), 'No recipients are configured.'),
+      items(all.map(({ way, fault, said }) => item(way, fault || (said && `To ${said}`), fault ? '✕ failed' : '✓ sent')), 'No recipients are configured.'),
   }),
 };

@@ -4245,9 +4245,17 @@ components:
         slowDown: {type: boolean, description: Whether to poll 5 seconds less often}
     AlertChannel:
       type: object
-      description: 'A webhook has host and format, and a mail channel has the other fields'
+      description: 'Which fields it has depends on its type'
       required: [name]
       properties:
+        type: {type: string, enum: [webhook, mail, snmp, syslog]}
+        inform: {type: boolean, description: 'SNMP: send informs, which the receiver acknowledges, instead of traps'}
+        authentication: {type: string, description: 'SNMP version 3: sha1, sha256 (the default) or sha512'}
+        engineId: {type: string, description: 'SNMP version 3: the engine ID of the traps, in hexadecimal. Random by default, and kept by later changes'}
+        caCertificate: {type: string, description: "Syslog: the authority to trust, in PEM format, instead of the system's"}
+        facility: {type: string, description: 'Syslog: daemon (the default), or local0 to local7'}
+        activity: {type: boolean, description: 'Syslog: also send the activity log'}
+        encrypted: {type: boolean, description: 'SNMP version 3: whether it has a privacy password'}
         name: {type: string}
         host: {type: string}
         to: {type: string, description: 'Recipients, separated by commas'}
@@ -4259,8 +4267,17 @@ components:
         format: {type: string, description: The format of a webhook. auto detects it from the URL}
     AlertChannelSettings:
       type: object
-      description: 'A webhook needs url, and a mail channel needs to and server'
+      description: 'A webhook needs url, and a mail channel needs to and server. Syslog needs type and server. SNMP needs those, and community or user and password'
       properties:
+        type: {type: string, enum: [webhook, mail, snmp, syslog], description: 'Defaults to mail if to or server is set, and otherwise to webhook'}
+        inform: {type: boolean, description: 'SNMP: send informs, which the receiver acknowledges, instead of traps'}
+        authentication: {type: string, description: 'SNMP version 3: sha1, sha256 (the default) or sha512'}
+        engineId: {type: string, description: 'SNMP version 3: the engine ID of the traps, in hexadecimal. Random by default, and kept by later changes'}
+        caCertificate: {type: string, description: "Syslog: the authority to trust, in PEM format, instead of the system's"}
+        facility: {type: string, description: 'Syslog: daemon (the default), or local0 to local7'}
+        activity: {type: boolean, description: 'Syslog: also send the activity log'}
+        community: {type: string, description: 'SNMP version 2c. Defaults to the current one, unless server or port is new'}
+        privacyPassword: {type: string, description: 'SNMP version 3: encrypts with AES-128. Defaults to the current one if password does'}
         url: {type: string}
         password: {type: string, description: 'Defaults to the current one, unless server, port, tls or user is new'}
         to: {type: string, description: 'Recipients, separated by commas'}

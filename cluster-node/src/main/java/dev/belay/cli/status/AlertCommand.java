@@ -1,11 +1,16 @@
 package dev.belay.cli.status;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.SettingsFile;
+import dev.belay.cli.common.TextTable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -37,7 +42,10 @@ public final class AlertCommand extends ApiCommand {
                     .anyMatch(channel -> !channel.path("fault").asText().isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
-                        "It must work from every node, because any of them may send alerts. If a webhook rejects the payload, set its format (in belay.conf: belay.alerts.webhook-format).");
+                        "It must work from every node, because any of them may send alerts."
+                                + (channels.valueStream().anyMatch(AlertCommand::isFailedWebhook)
+                                        ? " If a webhook rejects the payload, set its format (in belay.conf: belay.alerts.webhook-format)."
+                                        : ""));
             }
         });
     }
@@ -46,7 +54,11 @@ public final class AlertCommand extends ApiCommand {
             description = "Add or replace an alert channel for all nodes.",
             footer = {
                 "",
-                "The file is YAML. A webhook has url, and optionally format. A mail channel has to and server, and optionally port, tls, user, password and from."
+                "The file is YAML. A webhook has url, and optionally format. A mail channel has to and server, and optionally port, tls, user, password and from.",
+                "",
+                "An SNMP channel has type: snmp and server, and either community (version 2c), or user and password (version 3). Optional: port, inform, privacyPassword, authentication and engineId.",
+                "",
+                "A syslog channel has type: syslog and server. Optional: port, tls, caCertificate, facility, and activity: true for the activity log."
             })
     int set(
             @Parameters(paramLabel = "<name>", description = "Channel name") String name,
@@ -61,9 +73,25 @@ public final class AlertCommand extends ApiCommand {
             description =
                     "List the alert channels that are stored in the cluster. Those in belay.conf are not shown.")
     int list() {
-        return connection.run(session ->
-                session.printTable(
-                        session.client().get("/alert-channels"), "name", "host", "to", "server"));
+        return connection.run(session -> {
+            var response = session.client().get("/alert-channels");
+            session.print(
+                    response,
+                    () ->
+                            TextTable.print(
+                                    session.out(),
+                                    ApiClient.MAPPER
+                                            .createArrayNode()
+                                            .addAll(
+                                                    response.body()
+                                                            .valueStream()
+                                                            .map(AlertCommand::toRow)
+                                                            .toList()),
+                                    "name",
+                                    "type",
+                                    "receiver",
+                                    "settings"));
+        });
     }
 
     @Command(description = "Remove an alert channel.")
@@ -72,6 +100,41 @@ public final class AlertCommand extends ApiCommand {
                 session.printSummary(
                         session.client().sendWithoutBody("DELETE", path(name)),
                         () -> name + " was removed."));
+    }
+
+    private static JsonNode toRow(JsonNode channel) {
+        int port = channel.path("port").asInt();
+        var settings =
+                Stream.of(
+                                "to",
+                                "format",
+                                "tls",
+                                "user",
+                                "inform",
+                                "encrypted",
+                                "engineId",
+                                "facility",
+                                "activity")
+                        .filter(field -> !channel.path(field).asText().matches("|false"))
+                        .map(field ->
+                                channel.path(field).isBoolean()
+                                        ? field
+                                        : field + " " + channel.path(field).asText())
+                        .collect(joining(", "));
+        return ApiClient.MAPPER
+                .createObjectNode()
+                .put("name", channel.path("name").asText())
+                .put("type", channel.path("type").asText("-"))
+                .put(
+                        "receiver",
+                        channel.path("host").asText(channel.path("server").asText())
+                                + (port > 0 ? " port " + port : ""))
+                .put("settings", settings);
+    }
+
+    private static boolean isFailedWebhook(JsonNode result) {
+        return result.path("way").asText().startsWith("webhook")
+                && !result.path("fault").asText().isEmpty();
     }
 
     private static String path(String name) {

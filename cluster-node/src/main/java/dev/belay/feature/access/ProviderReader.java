@@ -7,9 +7,7 @@ import dev.belay.decision.access.OidcProvider;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
 import dev.belay.input.FieldReader;
-import dev.belay.tls.ClientTls;
-import java.io.IOException;
-import java.security.GeneralSecurityException;
+import dev.belay.tls.CaCertificates;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -20,7 +18,6 @@ final class ProviderReader {
     private static final int MAX_SERVERS = 4;
     private static final int MAX_GROUPS = 50;
     private static final int MAX_TEXT_LENGTH = 500;
-    private static final int MAX_CERTIFICATE_LENGTH = 16_384;
     private static final Pattern SERVER =
             Pattern.compile(
                     "ldaps?://([a-zA-Z0-9.-]{1,253}|\\[[0-9a-fA-F:]{2,45}])(:[1-9][0-9]{0,4})?/?");
@@ -39,7 +36,7 @@ final class ProviderReader {
         if (fields.isMissingOrEmptyList("groups")) {
             fields.addError("groups", "needs at least one group, or nobody could log in");
         }
-        var certificate = readCertificate(fields);
+        var certificate = CaCertificates.read(fields);
         var sameTrust = current.filter(old -> old.caCertificate().equals(certificate));
         return fields.has("issuer")
                 ? readOidc(name, current, certificate, fields)
@@ -173,17 +170,5 @@ final class ProviderReader {
                 field,
                 fields.text(field, MAX_TEXT_LENGTH, expected, LdapClient::isDistinguishedName),
                 expected);
-    }
-
-    private static Optional<String> readCertificate(FieldReader fields) {
-        var pem = fields.multilineText("caCertificate", MAX_CERTIFICATE_LENGTH).map(String::strip);
-        try {
-            if (pem.isPresent()) {
-                var _ = ClientTls.trustingOnly(pem.get());
-            }
-        } catch (GeneralSecurityException | IOException _) {
-            fields.addError("caCertificate", "expected a certificate in PEM format");
-        }
-        return pem;
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.activity;
 
-import dev.belay.cluster.JournalFeed;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
@@ -13,8 +12,7 @@ import java.util.List;
 public final class ActivityFeature {
     private ActivityFeature() {}
 
-    public static Feature of(NodeContext node, JournalFeed feed) {
-        var log = new ActivityLog(feed);
+    public static Feature of(NodeContext node, ActivityLog log) {
         var reporter =
                 new TaskReporter(
                         node.settings().self().name(),

@@ -2,10 +2,12 @@ package dev.belay.feature.activity;
 
 import dev.belay.cluster.JournalFeed;
 import dev.belay.decision.task.Activity;
+import dev.belay.decision.task.ActivityBacklog;
 import dev.belay.http.HandlerGroup;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -50,6 +52,23 @@ public final class ActivityLog {
         }
     }
 
+    /** Returns empty while this node is still reading the log. */
+    public Optional<ActivityBacklog> since(long firstId) {
+        if (!acquire()) {
+            return Optional.empty();
+        }
+        try {
+            var deadline = TimeMark.after(MAX_READ_TIME);
+            return recent.since(firstId, deadline)
+                    .flatMap(backlog ->
+                            firstId >= backlog.completeFrom()
+                                    ? Optional.of(backlog)
+                                    : full.since(firstId, deadline));
+        } finally {
+            lock.release();
+        }
+    }
+
     private boolean acquire() {
         try {
             return lock.tryAcquire(2 * MAX_READ_TIME.toMillis(), TimeUnit.MILLISECONDS);
@@ -75,6 +94,20 @@ public final class ActivityLog {
             return new Page(
                     projection.entries().newestFirst(beforeId).filter(filter).limit(max).toList(),
                     isComplete);
+        }
+
+        Optional<ActivityBacklog> since(long firstId, TimeMark deadline) {
+            if (!readNewEvents(deadline)) {
+                return Optional.empty();
+            }
+            var entries = projection.entries();
+            return Optional.of(
+                    new ActivityBacklog(
+                            entries.newestFirst(Long.MAX_VALUE)
+                                    .takeWhile(entry -> entry.id() >= firstId)
+                                    .toList()
+                                    .reversed(),
+                            entries.completeFrom()));
         }
 
         private boolean readNewEvents(TimeMark deadline) {

@@ -7,6 +7,7 @@ import dev.belay.decision.access.Secret;
 import dev.belay.decision.alert.AlertReceivers;
 import dev.belay.decision.alert.AlertReceivers.MailReceiver;
 import dev.belay.decision.alert.AlertReceivers.Receiver;
+import dev.belay.decision.alert.AlertReceivers.SnmpUser;
 import dev.belay.decision.alert.AlertReceivers.WebhookReceiver;
 import dev.belay.http.ApiContext;
 import dev.belay.http.QueryParameters;
@@ -17,6 +18,7 @@ import dev.belay.http.RouteTable;
 import dev.belay.input.FieldReader;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -24,10 +26,9 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /** Serves {@code /alert-channels}. */
 public record AlertChannelResource(ApiContext api) implements Resource {
     private static final int MAX_TEXT_LENGTH = 2000;
-    private static final int MAX_PORT = 65_535;
 
     /** It has only the URL's host, because the rest is secret. */
-    public record WebhookView(String name, String host, String format) {}
+    public record WebhookView(String name, String host, String format, String type) {}
 
     public record MailView(
             String name,
@@ -36,7 +37,30 @@ public record AlertChannelResource(ApiContext api) implements Resource {
             int port,
             String tls,
             String user,
-            String from) {}
+            String from,
+            String type) {}
+
+    /** The user, authentication and engine ID are empty for version 2c. */
+    public record SnmpView(
+            String name,
+            String type,
+            String server,
+            int port,
+            boolean inform,
+            String user,
+            String authentication,
+            boolean encrypted,
+            String engineId) {}
+
+    public record SyslogView(
+            String name,
+            String type,
+            String server,
+            int port,
+            String tls,
+            String caCertificate,
+            String facility,
+            boolean activity) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -51,7 +75,36 @@ public record AlertChannelResource(ApiContext api) implements Resource {
                     new WebhookView(
                             name,
                             url.value().replaceFirst("^https?://([^/?#]*@)?([^/?#]*).*", "$2"),
-                            format);
+                            format,
+                            "webhook");
+            case AlertReceivers.SnmpReceiver(
+                            var name,
+                            var server,
+                            var port,
+                            _,
+                            var user,
+                            var informs) ->
+                    new SnmpView(
+                            name,
+                            "snmp",
+                            server,
+                            port,
+                            informs,
+                            user.map(SnmpUser::name).orElse(""),
+                            user.map(SnmpUser::authentication).orElse(""),
+                            user.filter(known -> !known.privacyPassword().value().isEmpty())
+                                    .isPresent(),
+                            user.map(SnmpUser::engineId).orElse(""));
+            case AlertReceivers.SyslogReceiver syslog ->
+                    new SyslogView(
+                            syslog.name(),
+                            "syslog",
+                            syslog.server(),
+                            syslog.port(),
+                            syslog.usesTls() ? "on" : "off",
+                            syslog.caCertificate(),
+                            syslog.facility(),
+                            syslog.sendsActivity());
             case MailReceiver mail ->
                     new MailView(
                             mail.name(),
@@ -60,7 +113,8 @@ public record AlertChannelResource(ApiContext api) implements Resource {
                             mail.port(),
                             mail.tls(),
                             mail.user(),
-                            mail.from());
+                            mail.from(),
+                            "mail");
         };
     }
 
@@ -77,7 +131,7 @@ public record AlertChannelResource(ApiContext api) implements Resource {
         var receiver =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
-                        "url for a webhook, or to and server for mail",
+                        "url for a webhook, to and server for mail, or type and server for SNMP and syslog",
                         fields -> read(name, fields));
         submit(request, new AlertReceivers.SetReceiver(receiver));
         return Responses.json(200, view(receiver));
@@ -95,9 +149,24 @@ public record AlertChannelResource(ApiContext api) implements Resource {
 
     private Receiver read(String name, FieldReader fields) {
         AccessStateMachine.findNameError(name).ifPresent(error -> fields.addError("name", error));
-        if (fields.has("to") || fields.has("server")) {
-            return readMail(name, fields);
+        var type =
+                MonitoringReceivers.choice(
+                                fields, "type", Set.of("webhook", "mail", "snmp", "syslog"))
+                        .orElse(fields.has("to") || fields.has("server") ? "mail" : "webhook");
+        if (!fields.has("type") && fields.has("server") && !fields.has("to")) {
+            fields.addError("type", "missing; set snmp or syslog, unless this is a mail channel");
         }
+        return switch (type) {
+            case "mail" -> readMail(name, fields);
+            case "snmp" ->
+                    MonitoringReceivers.readSnmp(
+                            name, fields, api.state(Singletons.ALERT_RECEIVERS).find(name));
+            case "syslog" -> MonitoringReceivers.readSyslog(name, fields);
+            default -> readWebhook(name, fields);
+        };
+    }
+
+    private static WebhookReceiver readWebhook(String name, FieldReader fields) {
         var url = fields.secret("url", MAX_TEXT_LENGTH).map(String::strip);
         if (url.flatMap(text -> AlertSettings.findError("webhook", text)).isPresent()) {
             fields.addError("url", "expected an HTTP or HTTPS URL");
@@ -116,7 +185,7 @@ public record AlertChannelResource(ApiContext api) implements Resource {
         var server =
                 fields.required(
                         "server", setting(fields, "server", "mail.server"), "the mail server");
-        int port = fields.number("port", 0, MAX_PORT, Optional.of(0));
+        int port = fields.number("port", 0, MonitoringReceivers.MAX_PORT, Optional.of(0));
         var tls = setting(fields, "tls", "mail.tls").orElse("starttls");
         var user = fields.text("user", MAX_TEXT_LENGTH).orElse("");
         var password =

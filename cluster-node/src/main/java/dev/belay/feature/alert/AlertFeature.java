@@ -1,10 +1,12 @@
 package dev.belay.feature.alert;
 
+import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.liveness.NodeReports;
 import dev.belay.config.HostAddress;
 import dev.belay.config.MailAccount;
 import dev.belay.config.NodeSettings;
+import dev.belay.decision.task.ActivityBacklog;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.status.SpeedMonitor;
@@ -14,11 +16,14 @@ import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
+import dev.belay.os.Await;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -31,7 +36,10 @@ public final class AlertFeature {
     private AlertFeature() {}
 
     public static Feature of(
-            NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
+            NodeContext node,
+            Endpoint endpoint,
+            BooleanSupplier allowsRemoteLogin,
+            LongFunction<Optional<ActivityBacklog>> activity) {
         var settings = node.settings();
         var self = settings.self();
         Function<MailAccount, AlertMailer> mailers =
@@ -55,6 +63,15 @@ public final class AlertFeature {
                         Clock.systemUTC(),
                         transports,
                         mailers,
+                        new ActivityForwarder.Source(
+                                activity,
+                                input ->
+                                        Await.result(
+                                                node.entities()
+                                                        .request(
+                                                                Singletons.ALERT_RECEIVERS,
+                                                                input,
+                                                                Optional.empty()))),
                         settings.stringValue("alerts.heartbeat-url"),
                         settings.dataDir());
         var selfSignedValidity =

@@ -65,6 +65,7 @@ final class AlertService {
 
     private final List<AlertChannel> channels = new CopyOnWriteArrayList<>();
     private final Function<MailAccount, AlertMailer> mailers;
+    private final ActivityForwarder.Source activity;
 
     /**
      * The channels that are stored in the cluster, with the tasks that send their alerts. Guarded
@@ -90,6 +91,7 @@ final class AlertService {
             Clock clock,
             AlertTransports transports,
             Function<MailAccount, AlertMailer> mailers,
+            ActivityForwarder.Source activity,
             String heartbeatUrl,
             Path dataDir) {
         this.reader = reader;
@@ -99,6 +101,7 @@ final class AlertService {
         deliveredAlerts = new DeliveredAlerts(dataDir);
         tracker = deliveredAlerts.read(self);
         this.mailers = mailers;
+        this.activity = activity;
         addChannels(transports, "");
         if (!heartbeatUrl.isEmpty()) {
             channels.add(
@@ -163,7 +166,10 @@ final class AlertService {
 
     /** Starts and stops channels to match those that are stored in the cluster. */
     private synchronized void updateStoredChannels() {
-        var receivers = reader.state(Singletons.ALERT_RECEIVERS).all();
+        var receivers =
+                reader.state(Singletons.ALERT_RECEIVERS).all().stream()
+                        .map(AlertReceivers.Receiver::settings)
+                        .toList();
         var undeliveredByName = new HashMap<String, Set<Alert>>();
         Map.copyOf(storedChannels)
                 .forEach((receiver, senders) -> {
@@ -196,12 +202,23 @@ final class AlertService {
     private Map<AlertChannel, PeriodicTask> startChannels(
             AlertReceivers.Receiver receiver, Set<Alert> undelivered) {
         var senders = new HashMap<AlertChannel, PeriodicTask>();
-        var transports = AlertTransports.of(receiver, mailers);
+        var transports = AlertTransports.of(receiver, mailers, self);
         for (var channel : addChannels(transports, ":" + receiver.name())) {
             if (channel instanceof AlertOutbox outbox) {
                 undelivered.forEach(outbox::add);
             }
             senders.put(channel, senderTask(channel));
+        }
+        if (receiver instanceof AlertReceivers.SyslogReceiver syslog && syslog.sendsActivity()) {
+            var forwarder =
+                    new ActivityForwarder(
+                            syslog,
+                            self,
+                            activity,
+                            () -> reader.state(Singletons.ALERT_RECEIVERS),
+                            this::isLeaderWithQuorum);
+            channels.add(forwarder);
+            senders.put(forwarder, forwarder.createTask());
         }
         senders.values().forEach(PeriodicTask::start);
         return senders;

@@ -1,11 +1,14 @@
 package dev.belay.feature.alert;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.alert.Alert;
 import dev.belay.http.Json;
 import dev.belay.input.PlainText;
 import dev.belay.model.VmName;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -56,7 +59,7 @@ final class AlertText {
         var concern = alert.concern();
         return alert.isResolution()
                 ? (alert.transition() == Alert.Transition.CLOSED
-                                ? "Not fixed, but the affected VM, node or schedule was stopped or removed. The problem was: "
+                                ? "Not fixed, but the affected VM, node, part or schedule was stopped or removed. The problem was: "
                                 : "Resolved. The problem was: ")
                         + PlainText.maskControlCharacters(concern.explanation())
                         + (concern.affectedVms().isEmpty()
@@ -83,5 +86,28 @@ final class AlertText {
 
     private static String labeled(String label, String text) {
         return text.isEmpty() ? "" : label + ": " + text;
+    }
+
+    /**
+     * Returns the title and the body on one line, so that a receiver's log has one entry for them.
+     */
+    static String oneLine(Alert alert) {
+        return title(alert) + ". " + bodyLine(alert);
+    }
+
+    static String bodyLine(Alert alert) {
+        return body(alert).replaceAll("(?<![.!?])\n", ". ").replace('\n', ' ');
+    }
+
+    /** Also masks Unicode's line and paragraph separators, which some log viewers honor. */
+    static String withoutLineBreaks(String text) {
+        return PlainText.maskControlCharacters(text).replace('\u2028', '?').replace('\u2029', '?');
+    }
+
+    /** Cuts at a character's boundary. The ellipsis adds three bytes. */
+    static String truncate(String text, int maxBytes) {
+        var input = CharBuffer.wrap(text);
+        UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes), true);
+        return input.hasRemaining() ? text.substring(0, input.position()) + "…" : text;
     }
 }

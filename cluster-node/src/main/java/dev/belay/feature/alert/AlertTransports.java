@@ -6,9 +6,11 @@ import dev.belay.config.AlertSettings;
 import dev.belay.config.MailAccount;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.model.ServerName;
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,13 +24,22 @@ import java.util.function.Function;
  *
  * @param command a shell command to run for each alert; empty if not configured
  * @param mailer empty if mail is not configured
+ * @param other a destination that only a stored channel can have
  */
-record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> mailer) {
+record AlertTransports(
+        String command,
+        Webhook webhook,
+        Optional<AlertMailer> mailer,
+        Optional<Destination> other) {
 
     static final Duration SEND_TIMEOUT = Duration.ofSeconds(20);
 
     private static final int MAX_OUTPUT_BYTES = 500;
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(5);
+
+    AlertTransports(String command, Webhook webhook, Optional<AlertMailer> mailer) {
+        this(command, webhook, mailer, Optional.empty());
+    }
 
     interface Sender {
         /** Sends an alert, and blocks until the delivery ends or times out. */
@@ -92,14 +103,31 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
                                                 "mail",
                                                 alert -> mailSender.send(alert, recipient),
                                                 alert -> mailSender.sendTest(alert, recipient)))));
+        other.ifPresent(destinations::add);
         return destinations;
     }
 
     static AlertTransports of(
-            AlertReceivers.Receiver receiver, Function<MailAccount, AlertMailer> mailers) {
+            AlertReceivers.Receiver receiver,
+            Function<MailAccount, AlertMailer> mailers,
+            ServerName self) {
         return switch (receiver) {
             case AlertReceivers.WebhookReceiver(_, var url, var format) ->
                     new AlertTransports("", new Webhook(url.value(), format), Optional.empty());
+            case AlertReceivers.SnmpReceiver snmp ->
+                    of(new Destination(SnmpSender.CHANNEL, new SnmpSender(snmp, self)::send));
+            case AlertReceivers.SyslogReceiver syslog ->
+                    of(
+                            new Destination(
+                                    "syslog",
+                                    alert ->
+                                            new SyslogSender(syslog, self)
+                                                    .send(
+                                                            "syslog",
+                                                            List.of(
+                                                                    SyslogMessage.of(
+                                                                            alert,
+                                                                            Instant.now())))));
             case AlertReceivers.MailReceiver mail ->
                     new AlertTransports(
                             "",
@@ -108,6 +136,10 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
                                     mailers.apply(AlertSettings.toAccount(mail))
                                             .withPassword(mail.password())));
         };
+    }
+
+    private static AlertTransports of(Destination destination) {
+        return new AlertTransports("", Webhook.NONE, Optional.empty(), Optional.of(destination));
     }
 
     private static DeliveryResult toResult(String destinationName, String error) {

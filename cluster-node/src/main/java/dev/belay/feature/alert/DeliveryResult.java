@@ -5,7 +5,8 @@ import dev.belay.model.WireName;
 /**
  * The result of an attempt to deliver an alert.
  *
- * @param channel {@code command}, {@code webhook}, {@code heartbeat} or {@code mail}
+ * @param channel {@code command}, {@code webhook}, {@code heartbeat}, {@code mail}, {@code snmp},
+ *     {@code syslog} or {@code activity}
  * @param error why the delivery failed; empty on success
  * @param response the receiver's response; may be empty
  */

@@ -10,8 +10,6 @@ import dev.belay.feature.alert.WebhookClient.Payload;
 import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.URLEncoder;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -87,7 +85,8 @@ record Webhook(String url, String format) {
                         .formatted(
                                 url.replaceFirst("[?#].*", ""),
                                 openAlerts.isEmpty() ? "up" : "down",
-                                URLEncoder.encode(truncate(text, MAX_TITLE_BYTES), UTF_8)));
+                                URLEncoder.encode(
+                                        AlertText.truncate(text, MAX_TITLE_BYTES), UTF_8)));
     }
 
     /**
@@ -97,7 +96,7 @@ record Webhook(String url, String format) {
     Payload alertPayload(Alert alert) throws IOException {
         var title = AlertText.title(alert);
         var text =
-                truncate(
+                AlertText.truncate(
                         (title + "\n" + AlertText.body(alert)).replace("](", "] ("),
                         MAX_TEXT_BYTES);
         return switch (service()) {
@@ -126,12 +125,13 @@ record Webhook(String url, String format) {
                                     "Content-Type",
                                     "text/plain; charset=UTF-8",
                                     "Title",
-                                    truncate(title, MAX_TITLE_BYTES).replaceAll("[^ -~]", "?"),
+                                    AlertText.truncate(title, MAX_TITLE_BYTES)
+                                            .replaceAll("[^ -~]", "?"),
                                     "Priority",
                                     !alert.isResolution() && alert.concern().needsAttention()
                                             ? "high"
                                             : "default"),
-                            truncate(AlertText.body(alert), MAX_TEXT_BYTES));
+                            AlertText.truncate(AlertText.body(alert), MAX_TEXT_BYTES));
         };
     }
 
@@ -166,11 +166,5 @@ record Webhook(String url, String format) {
     private Payload jsonPayload(Object body) throws IOException {
         return new Payload(
                 url, Map.of("Content-Type", "application/json"), MAPPER.writeValueAsString(body));
-    }
-
-    private static String truncate(String text, int maxBytes) {
-        var input = CharBuffer.wrap(text);
-        UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes), true);
-        return input.hasRemaining() ? text.substring(0, input.position()) + "…" : text;
     }
 }

@@ -269,6 +269,7 @@ class AlertMailTest {
                             fastClock.withZone(ZoneOffset.UTC),
                             transports,
                             AlertMailTest::mailer,
+                            new ActivityForwarder.Source(_ -> Optional.empty(), _ -> {}),
                             "",
                             directory.resolve("no-data"));
             service.tasks().forEach(PeriodicTask::start);

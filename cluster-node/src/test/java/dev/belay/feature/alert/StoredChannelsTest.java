@@ -10,8 +10,10 @@ import dev.belay.http.TestNode;
 import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
 import java.io.IOException;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,8 +22,10 @@ import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
@@ -51,6 +55,7 @@ class StoredChannelsTest {
                 fastClock.withZone(ZoneOffset.UTC),
                 new AlertTransports("", Webhook.NONE, Optional.empty()),
                 account -> new AlertMailer(account, "", () -> ""),
+                new ActivityForwarder.Source(_ -> Optional.empty(), _ -> {}),
                 "",
                 dataDir);
     }
@@ -72,6 +77,74 @@ class StoredChannelsTest {
                 .doesNotContain("secret");
         assertThat(set(mail.formatted("mail.example.org")).status()).isEqualTo(200);
         assertThat(set(mail.formatted("other.example.org")).raw().body()).contains("password");
+    }
+
+    @Test
+    void keepsSnmpSecretsOnlyForSameReceiver() {
+        var snmp = "{type: snmp, server: %s, user: belay}";
+        assertThat(set(snmp.formatted("a.example.org, password: short")).raw().body())
+                .contains("at least 8 characters")
+                .doesNotContain("short");
+        var view =
+                set(snmp.formatted("a.example.org, password: secret-1, privacyPassword: secret-2"))
+                        .raw()
+                        .body();
+
+        assertThat(view)
+                .contains("80001f8805")
+                .containsIgnoringWhitespaces("\"encrypted\":true")
+                .doesNotContain("secret-");
+        assertThat(set(snmp.formatted("a.example.org")).raw().body()).isEqualTo(view);
+        assertThat(set(snmp.formatted("b.example.org")).raw().body())
+                .contains("again if the server");
+        assertThat(set("{type: snmp, server: a.example.org}").raw().body()).contains("community");
+        assertThat(set("{type: syslog, server: 'a.example.org:514'}").raw().body())
+                .contains("without a port");
+    }
+
+    @Test
+    void silentReceiversDelayNoOtherChannel(@TempDir Path directory) throws IOException {
+        var loopback = InetAddress.getLoopbackAddress();
+        try (var silentSyslog = new ServerSocket(0, 10, loopback);
+                var silentSnmp = new DatagramSocket(0, loopback);
+                var working = new FakeSyslogServer()) {
+            var channels =
+                    Map.of(
+                            "a",
+                                    "{type: syslog, server: 127.0.0.1, port: %d}"
+                                            .formatted(silentSyslog.getLocalPort()),
+                            "b",
+                                    "{type: snmp, server: 127.0.0.1, port: %d, community: x, inform: true}"
+                                            .formatted(silentSnmp.getLocalPort()),
+                            "c",
+                                    "{type: syslog, server: 127.0.0.1, port: %d, tls: 'off'}"
+                                            .formatted(working.port()));
+            new TreeMap<>(channels)
+                    .forEach((name, settings) ->
+                            node.send(
+                                    "PUT",
+                                    "/api/v1/alert-channels/" + name,
+                                    "application/yaml",
+                                    settings));
+            var service = newService(directory.resolve("no-data"));
+            service.tasks().forEach(PeriodicTask::start);
+            try {
+                await().atMost(Duration.ofMinutes(1)).until(() -> !working.messages.isEmpty());
+                assertThat(service.deliveryConcerns()).as("the others are still waiting").isEmpty();
+                await().atMost(Duration.ofMinutes(1))
+                        .untilAsserted(() ->
+                                assertThat(service.deliveryConcerns())
+                                        .map(Concern::id)
+                                        .containsExactly(
+                                                "alerts/alpha/snmp:b", "alerts/alpha/syslog:a"));
+            } finally {
+                channels.keySet()
+                        .forEach(name ->
+                                node.send("DELETE", "/api/v1/alert-channels/" + name, "", ""));
+                service.evaluate();
+                service.tasks().forEach(PeriodicTask::close);
+            }
+        }
     }
 
     @Test

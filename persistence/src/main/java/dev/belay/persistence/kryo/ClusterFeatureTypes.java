@@ -3,6 +3,7 @@ package dev.belay.persistence.kryo;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.decision.alert.ForwardedActivity;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.decision.backup.ScheduledJob;
@@ -145,5 +146,15 @@ final class ClusterFeatureTypes {
                 1055, "cluster.ReceiverSet/1", AlertReceivers.ReceiverSet.class, since(4));
         registry.persisted(
                 1056, "cluster.ReceiverRemoved/1", AlertReceivers.ReceiverRemoved.class, since(4));
+        registry.nested(1280, AlertReceivers.SnmpReceiver.class, since(5));
+        registry.nested(1281, AlertReceivers.SnmpUser.class, since(5));
+        registry.nested(1282, AlertReceivers.SyslogReceiver.class, since(5));
+        registry.nested(1283, ForwardedActivity.class, since(5));
+        registry.nested(1284, AlertReceivers.RecordForwarding.class, since(5));
+        registry.persisted(
+                1285,
+                "cluster.ActivityForwarded/1",
+                AlertReceivers.ActivityForwarded.class,
+                since(5));
     }
 }

@@ -42,6 +42,7 @@ import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.decision.alert.AlertReceivers;
+import dev.belay.decision.alert.ForwardedActivity;
 import dev.belay.decision.backup.BackupDamage;
 import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.BackupLocks;
@@ -1092,6 +1093,10 @@ class StoredTypesTest {
         samples.put("cluster.ReceiverSet/1", new AlertReceivers.ReceiverSet(TIMESTAMP, webhook));
         samples.put(
                 "cluster.ReceiverRemoved/1", new AlertReceivers.ReceiverRemoved(TIMESTAMP, "chat"));
+        samples.put(
+                "cluster.ActivityForwarded/1",
+                new AlertReceivers.ActivityForwarded(
+                        TIMESTAMP, "logs", new ForwardedActivity(9, List.of(7L))));
         var plainSpec = VmSpec.of(new VmName("shop"), 256);
         samples.put(
                 "vm.ChangeDeferred/1",
