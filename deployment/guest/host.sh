@@ -7,7 +7,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/../setup/lib.sh"
 PATH=$PATH:/usr/sbin:/sbin
 
-packages=systemd-sysv,udev,dbus,iproute2,nftables,kmod,linux-image-amd64,initramfs-tools,zstd,e2fsprogs,procps
+packages=systemd-sysv,udev,dbus,iproute2,nftables,kmod,linux-image-amd64,initramfs-tools,zstd,e2fsprogs,procps,mdadm
 
 make_host() {
   local root=$belay_staging/root host=$belay_staging/host
@@ -21,7 +21,7 @@ make_host() {
   installed_packages "$root" >"$host/packages.txt"
   chroot "$root" systemctl enable test-network test-command
   chroot "$root" systemctl mask getty@tty1 serial-getty@ttyS0 getty-static ldconfig systemd-firstboot e2scrub_reap \
-    {apt-daily,apt-daily-upgrade,dpkg-db-backup,e2scrub_all,fstrim}.timer
+    {apt-daily,apt-daily-upgrade,dpkg-db-backup,e2scrub_all,fstrim}.timer mdmonitor
   cp "$root"/boot/vmlinuz-* "$host/vmlinuz"
   cp "$root"/boot/initrd.img-* "$host/initrd"
   mke2fs -q -t ext4 -E lazy_itable_init=0 -d "$root" "$host/disk" 16G

@@ -29,7 +29,24 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         /** Packet loss on the cluster network, toward the server that the component names. */
         LINK_LOSS,
         /** The round-trip time to the server that the component names. */
-        LINK_DELAY;
+        LINK_DELAY,
+        /** A Linux software RAID array under Belay's directories. */
+        RAID,
+        /** A ZFS pool under Belay's directories. */
+        ZFS_POOL,
+        POWER_SUPPLY,
+        FAN,
+        /** A Linux network bond. */
+        BOND;
+
+        /** Returns whether a fault of this kind leaves the server working, but without a spare. */
+        public boolean describesRedundancy() {
+            return this == RAID
+                    || this == ZFS_POOL
+                    || this == POWER_SUPPLY
+                    || this == FAN
+                    || this == BOND;
+        }
 
         public boolean describesLink() {
             return this == LINK_LOSS || this == LINK_DELAY;
@@ -63,6 +80,16 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
     @Override
     public String toString() {
         return "%s %s %s%s".formatted(kind, name, health, isUnhealthy() ? " (" + reason + ")" : "");
+    }
+
+    /**
+     * Returns whether this reading says that the other component could not be read. One without a
+     * name stands for all of its kind.
+     */
+    public boolean hidesHealthOf(Component other) {
+        return health == Health.UNKNOWN
+                && kind == other.kind
+                && (name.isEmpty() || name.equals(other.name));
     }
 
     public boolean isSameComponent(Component other) {

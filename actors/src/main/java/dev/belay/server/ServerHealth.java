@@ -17,6 +17,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -130,13 +131,24 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     }
 
     /**
+     * Until a slow sensor has answered, the cluster log keeps the faults that it has found before.
+     */
+    private Stream<Component> unreadComponents() {
+        return dependencies.sensors().stream()
+                .filter(sensor -> !componentsBySensor.containsKey(sensor.name()))
+                .flatMap(sensor -> sensor.knownComponents().stream())
+                .filter(component -> component.kind().describesRedundancy());
+    }
+
+    /**
      * Reports at once if a component is unhealthy, and otherwise only after every sensor has
      * delivered a result.
      */
     private void reportComponents() {
         var allComponents =
-                componentsBySensor.values().stream()
-                        .flatMap(List::stream)
+                Stream.concat(
+                                componentsBySensor.values().stream().flatMap(List::stream),
+                                unreadComponents())
                         .sorted(
                                 Comparator.comparing(Component::kind)
                                         .thenComparing(Component::name))

@@ -33,6 +33,10 @@ final class KnownKeys {
         register(SettingType.any(), "node.boot-id", "lockstep.proofs");
         register(SettingType.any(), "http.token-file", "http.certificate", "http.certificate-key");
         register(SettingType.any(), "alerts.command");
+        register(BmcSettings::validateAddress, "bmc.address");
+        register(SettingType.any(), "bmc.user", "bmc.password-file", "bmc.ignore");
+        register(BmcSettings::validateFingerprint, "bmc.fingerprint");
+        register(DurationSetting.withMinUnitlessMillis(1000), "bmc.interval");
         register(
                 SettingType.oneOf(
                         "auto",

@@ -8,6 +8,7 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.version.BuildVersion;
 import dev.belay.decision.server.ServerLiveness;
+import dev.belay.health.BmcAccount;
 import dev.belay.http.Endpoint;
 import dev.belay.model.LeaseTerms;
 import dev.belay.qemu.host.ConfinementSettings;
@@ -333,6 +334,10 @@ public final class NodeSettings {
 
     public FenceAgents fenceAgents() {
         return file.fenceAgents();
+    }
+
+    public BmcAccount bmc() {
+        return BmcSettings.read(config);
     }
 
     public Optional<MailAccount> mail() {

@@ -40,7 +40,8 @@ record SettingConstraints(Config config, ConfigErrors errors) {
                         this::checkElectionTimeouts,
                         this::checkHeartbeatTimeouts,
                         this::checkCheckpointDelays,
-                        () -> MailAccount.checkConsistency(config, errors))
+                        () -> MailAccount.checkConsistency(config, errors),
+                        () -> BmcSettings.checkConsistency(config, errors))
                 .forEach(SettingConstraints::runIgnoringInvalidValues);
     }
 

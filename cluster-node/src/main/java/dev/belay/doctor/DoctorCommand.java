@@ -127,7 +127,9 @@ public final class DoctorCommand implements Callable<Integer> {
         checks.add(new DiskCheck(settings.dataDir(), settings.disksDir()));
         checks.add(new ClockSyncCheck());
         checks.add(new WireGuardCheck(settings.stringValue("tunnel.program")));
-        checks.add(new HardwareHealthCheck());
+        checks.add(
+                new HardwareHealthCheck(
+                        List.of(settings.dataDir(), settings.disksDir()), settings.bmc()));
         checks.add(new LocalPortCheck(context));
         if (context.isConfigured()) {
             checks.add(localNodeCheck);

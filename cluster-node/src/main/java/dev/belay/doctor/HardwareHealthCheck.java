@@ -6,10 +6,15 @@ import dev.belay.config.Manual;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import dev.belay.health.BmcAccount;
+import dev.belay.health.BmcSensor;
+import dev.belay.health.BondSensor;
 import dev.belay.health.DriveSensor;
 import dev.belay.health.MemorySensor;
 import dev.belay.health.PressureSensor;
+import dev.belay.health.RaidSensor;
 import dev.belay.health.TemperatureSensor;
+import dev.belay.health.ZfsSensor;
 import dev.belay.os.Tool;
 import dev.belay.server.Sensor;
 import java.nio.file.Path;
@@ -17,19 +22,31 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
 
-/** Checks drives, memory, temperature and resource pressure, using the same sensors as the node. */
+/** Checks the hardware and resource pressure, using the same sensors as the node. */
 final class HardwareHealthCheck implements Check {
     private static final String SUBJECT = "health";
     private static final Path FILE_SYSTEM_ROOT = Path.of("/");
     private static final Duration SMART_TIMEOUT = Duration.ofSeconds(5);
 
-    private final List<Sensor> sensors =
-            List.of(
-                    new DriveSensor(command -> Tool.run(SMART_TIMEOUT, command).output()),
-                    new MemorySensor(FILE_SYSTEM_ROOT),
-                    new TemperatureSensor(FILE_SYSTEM_ROOT),
-                    new PressureSensor(FILE_SYSTEM_ROOT));
+    private final List<Sensor> sensors;
+    private final BmcAccount bmc;
+
+    HardwareHealthCheck(List<Path> directories, BmcAccount bmc) {
+        this.bmc = bmc;
+        this.sensors =
+                List.of(
+                        new DriveSensor(command -> Tool.run(SMART_TIMEOUT, command).output()),
+                        new MemorySensor(FILE_SYSTEM_ROOT),
+                        new TemperatureSensor(FILE_SYSTEM_ROOT),
+                        new PressureSensor(FILE_SYSTEM_ROOT),
+                        new RaidSensor(FILE_SYSTEM_ROOT, directories),
+                        new ZfsSensor(FILE_SYSTEM_ROOT, directories),
+                        new BondSensor(FILE_SYSTEM_ROOT),
+                        BmcSensor.of(bmc));
+    }
 
     @Override
     public String subject() {
@@ -38,7 +55,28 @@ final class HardwareHealthCheck implements Check {
 
     @Override
     public List<Finding> run() {
-        return toFindings(sensors.stream().flatMap(sensor -> sensor.poll().stream()).toList());
+        var components = sensors.stream().flatMap(sensor -> sensor.poll().stream()).toList();
+        return Stream.concat(
+                        toFindings(components).stream(), unreadableBmc(components, bmc).stream())
+                .toList();
+    }
+
+    /** A controller that was configured on purpose is meant to answer. */
+    static Optional<Finding> unreadableBmc(List<Component> components, BmcAccount bmc) {
+        return components.stream()
+                .filter(component ->
+                        component.kind() == Kind.POWER_SUPPLY && component.name().isEmpty())
+                .findFirst()
+                .map(unread ->
+                        new Finding(
+                                "power supplies",
+                                bmc.address().equals("local")
+                                        ? Finding.Verdict.UNKNOWN
+                                        : Finding.Verdict.POOR,
+                                "They are not watched: %s.".formatted(unread.reason()),
+                                "Install ipmitool, or check belay.bmc. See "
+                                        + Manual.pagePath("failures.md")
+                                        + "."));
     }
 
     static List<Finding> toFindings(List<Component> components) {
@@ -82,6 +120,6 @@ final class HardwareHealthCheck implements Check {
     }
 
     private static String label(Kind kind) {
-        return kind.name().toLowerCase(Locale.ROOT);
+        return kind.name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }
 }

@@ -26,6 +26,18 @@ final class KernelFiles {
         }
     }
 
+    static String readOrEmpty(Path file) {
+        return readText(file).orElse("");
+    }
+
+    static Path resolveLinks(Path path) {
+        try {
+            return path.toRealPath();
+        } catch (IOException _) {
+            return path;
+        }
+    }
+
     static Optional<Long> readLong(Path file) {
         return readText(file)
                 .flatMap(text -> {

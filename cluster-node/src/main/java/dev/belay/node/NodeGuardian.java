@@ -237,7 +237,13 @@ final class NodeGuardian {
                                                                         .tell(
                                                                                 new ServerEntity
                                                                                         .DeliverInput(
-                                                                                        input)))),
+                                                                                        Sensors
+                                                                                                .withSupportedKinds(
+                                                                                                        input,
+                                                                                                        wiring
+                                                                                                                .supports(
+                                                                                                                        ClusterFeature
+                                                                                                                                .REDUNDANT_COMPONENTS)))))),
                                         SystemState.isMachineShuttingDown())),
                         ServerNode.ACTOR_NAME,
                         DispatcherSelector.defaultDispatcher());

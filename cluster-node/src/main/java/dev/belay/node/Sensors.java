@@ -1,10 +1,15 @@
 package dev.belay.node;
 
 import dev.belay.config.NodeSettings;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.health.BmcSensor;
+import dev.belay.health.BondSensor;
 import dev.belay.health.DriveSensor;
 import dev.belay.health.MemorySensor;
 import dev.belay.health.PressureSensor;
+import dev.belay.health.RaidSensor;
 import dev.belay.health.TemperatureSensor;
+import dev.belay.health.ZfsSensor;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskSensor;
 import dev.belay.qemu.uplink.UplinkSensor;
@@ -24,6 +29,7 @@ final class Sensors {
     private Sensors() {}
 
     static List<Sensor> of(NodeSettings settings, Uplinks uplinks, SlowPeerDetection slowPeers) {
+        var directories = List.of(settings.dataDir(), settings.disksDir());
         return List.of(
                 new UplinkSensor(uplinks),
                 new DiskSensor(settings.disksDir()),
@@ -32,6 +38,24 @@ final class Sensors {
                 new MemorySensor(FILE_SYSTEM_ROOT),
                 new TemperatureSensor(FILE_SYSTEM_ROOT),
                 new DriveSensor(command -> Tool.run(SMART_TIMEOUT, command).output()),
-                new PressureSensor(FILE_SYSTEM_ROOT));
+                new PressureSensor(FILE_SYSTEM_ROOT),
+                new RaidSensor(FILE_SYSTEM_ROOT, directories),
+                new ZfsSensor(FILE_SYSTEM_ROOT, directories),
+                new BondSensor(FILE_SYSTEM_ROOT),
+                BmcSensor.of(settings.bmc()));
+    }
+
+    /** Removes the components that the last release cannot read. */
+    static ServerInput withSupportedKinds(ServerInput input, boolean supportsRedundancy) {
+        return !supportsRedundancy
+                        && input
+                                instanceof
+                                ServerInput.ComponentsReported(var incarnation, var components)
+                ? new ServerInput.ComponentsReported(
+                        incarnation,
+                        components.stream()
+                                .filter(component -> !component.kind().describesRedundancy())
+                                .toList())
+                : input;
     }
 }

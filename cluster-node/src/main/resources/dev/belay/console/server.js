@@ -27,7 +27,7 @@ export function view({ overview: { nodes, vms }, me, server, name }) {
     ${server.role === 'server' ? html`<h2>Disk space</h2><div>${diskSpace(name)}</div>${load(`servers/${name}`)}` : nothing}
     ${server.components.length ? html`<h2>Components</h2>
       <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>
-        <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase().replace('_', ' ')} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${explain(part.why)}</small></li>`)}</ul>` : nothing}`;
+        <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase().replace('_', ' ').replace(/^(raid|zfs)/, (word) => word.toUpperCase())} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${explain(part.why)}</small></li>`)}</ul>` : nothing}`;
 }
 
 function orders({ name, role, state, needed, maintenance }, isAdmin) {

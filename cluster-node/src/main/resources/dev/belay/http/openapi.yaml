@@ -3844,7 +3844,7 @@ components:
       description: A part of a server that can fail independently
       required: [kind, name, health, why]
       properties:
-        kind: {type: string, enum: [DISK, UPLINK, MEMORY, TEMPERATURE, DRIVE, PRESSURE, DISK_SPEED, LINK_LOSS, LINK_DELAY]}
+        kind: {type: string, enum: [DISK, UPLINK, MEMORY, TEMPERATURE, DRIVE, PRESSURE, DISK_SPEED, LINK_LOSS, LINK_DELAY, RAID, ZFS_POOL, POWER_SUPPLY, FAN, BOND]}
         name: {type: string, description: 'Distinguishes components of the same kind, such as the bridge of an uplink'}
         health: {type: string, enum: [HEALTHY, UNKNOWN, DEGRADED, FAILED]}
         why: {type: string, description: The reason for the health status. A healthy component may carry a low-space warning}

@@ -9,6 +9,8 @@ import dev.belay.decision.Component.Kind;
 import dev.belay.doctor.DiskCheck.Measurement;
 import dev.belay.doctor.Finding.Verdict;
 import dev.belay.doctor.VirtualizationCheck.KvmState;
+import dev.belay.health.BmcAccount;
+import dev.belay.health.BmcSensor;
 import dev.belay.qemu.QemuInstallation.MissingPrerequisite;
 import dev.belay.qemu.host.Mounts;
 import java.nio.file.Path;
@@ -247,5 +249,23 @@ class HostChecksTest {
     void sanitizesDescriptionToOneLine() {
         var finding = Finding.bad("x", "a\n\tb \u001b[31m\u009b1m\u202e", "");
         assertThat(finding.description()).isEqualTo("a b ?[31m?1m?");
+    }
+
+    @Test
+    void warnsOfConfiguredControllerThatCannotBeRead() {
+        var bmc =
+                new BmcAccount(
+                        "https://127.0.0.1:1",
+                        "monitor",
+                        Path.of("/nowhere/password"),
+                        "",
+                        Set.of(),
+                        Duration.ofMinutes(1));
+
+        var finding =
+                HardwareHealthCheck.unreadableBmc(BmcSensor.of(bmc).poll(), bmc).orElseThrow();
+
+        assertThat(finding.verdict()).isEqualTo(Finding.Verdict.POOR);
+        assertThat(finding.toString()).contains("belay.bmc.password-file cannot be read");
     }
 }

@@ -54,7 +54,10 @@ public enum ClusterFeature {
     /** A server boots a backup in isolation, to test it or to read its files. */
     ISOLATED_BOOTS(5),
     /** VMs are replicated to standbys in another cluster. */
-    SITES(5);
+    SITES(5),
+
+    /** Servers report their RAID arrays, ZFS pools, power supplies, fans and bonds. */
+    REDUNDANT_COMPONENTS(5);
 
     private final int version;
 

@@ -1,7 +1,9 @@
 package dev.belay.decision.alert;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.alert.Alert.Transition;
 import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.status.BackupDamageConcern;
 import dev.belay.decision.status.BackupJobConcerns;
@@ -14,6 +16,7 @@ import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -80,7 +83,13 @@ public record ResolutionChecker(
                     nodeOutcome(subject)
                             .filter(_ ->
                                     concern.affectedVms().stream().noneMatch(this::isRecovering));
-            case WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> nodeOutcome(subject);
+            case COMPONENT ->
+                    nodeOutcome(subject)
+                            .flatMap(outcome ->
+                                    outcome == Transition.CLOSED
+                                            ? CLOSED
+                                            : componentOutcome(concern));
+            case WITNESS, CLOCK, FENCE_AGENT -> nodeOutcome(subject);
             case ALERTS ->
                     concern.id().startsWith(HEARTBEAT_ID_PREFIX)
                             ? RESOLVED
@@ -105,6 +114,37 @@ public record ResolutionChecker(
                 .findFirst()
                 .map(node -> isResponding(node) ? RESOLVED : STILL_OPEN)
                 .orElse(CLOSED);
+    }
+
+    /** After a reboot, a failed part is not listed until its sensor has answered. */
+    private Optional<Transition> componentOutcome(Concern concern) {
+        var id = concern.id().split("/", 4);
+        var kind =
+                Stream.of(Component.Kind.values())
+                        .filter(each ->
+                                each.describesRedundancy()
+                                        && id.length == 4
+                                        && each.name().equals(id[2]))
+                        .findFirst();
+        if (kind.isEmpty()) {
+            return RESOLVED;
+        }
+        var repaired = new Component(kind.get(), id[3], Component.Health.HEALTHY, "");
+        var components =
+                cluster.view()
+                        .server(new ServerName(id[1]))
+                        .map(ServerView::components)
+                        .orElse(List.of());
+        if (components.contains(repaired)) {
+            return RESOLVED;
+        }
+        return components.isEmpty()
+                        || components.stream()
+                                .anyMatch(other ->
+                                        other.isSameComponent(repaired)
+                                                || other.hidesHealthOf(repaired))
+                ? STILL_OPEN
+                : CLOSED;
     }
 
     private static boolean isResponding(ObservedNode node) {

@@ -313,6 +313,14 @@ public record ClusterView(
                     .max(Comparator.comparing(Component::health));
         }
 
+        /** Returns a component whose next fault may take the server down. */
+        public Optional<Component> lostRedundancy() {
+            return components.stream()
+                    .filter(component ->
+                            component.kind().describesRedundancy() && component.isUnhealthy())
+                    .findFirst();
+        }
+
         public Optional<Component> worstUnhealthyComponent(Component.Kind kind) {
             return components.stream()
                     .filter(component -> component.kind() == kind && component.isUnhealthy())
@@ -331,6 +339,8 @@ public record ClusterView(
                         vm.nics().stream().anyMatch(nic -> nic.bridge().equals(component.name()));
                 case MEMORY, TEMPERATURE, DRIVE -> true;
                 case PRESSURE, DISK_SPEED, LINK_LOSS, LINK_DELAY -> false;
+                // The server still works, and a migration would add load and risk.
+                case RAID, ZFS_POOL, POWER_SUPPLY, FAN, BOND -> false;
             };
         }
 

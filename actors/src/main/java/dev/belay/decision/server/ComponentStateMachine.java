@@ -6,6 +6,7 @@ import dev.belay.decision.Component.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Debounces the hardware health readings from one sensor. It counts polls instead of time, so that
@@ -21,12 +22,16 @@ public record ComponentStateMachine(
     static final ComponentStateMachine INITIAL = withMaxRecoveryPolls(Long.MAX_VALUE);
 
     static final int RECOVERY_POLLS = 30;
+
+    /** These sensors are polled rarely, and a recovery moves no VM. */
+    static final int REDUNDANCY_RECOVERY_POLLS = 4;
+
     static final int MAX_RECOVERY_DOUBLINGS = 5;
 
     /** Tolerates a sensor that is occasionally late. */
     static final int MISSED_POLLS_THRESHOLD = 4;
 
-    /** Keeps a single wrong temperature reading from counting as overheating. */
+    /** Keeps a single wrong temperature, or a blip of a bond's member, from counting. */
     static final int OVERHEATED_POLLS_THRESHOLD = 3;
 
     public ComponentStateMachine {
@@ -63,6 +68,10 @@ public record ComponentStateMachine(
                         ? new TrackedComponent(reported, 0, goodPolls + 1, recentFailures)
                         : withReported(reading);
             }
+            if (reading.health() != Health.HEALTHY && reading.kind().describesRedundancy()) {
+                // The reason tells, for example, that a rebuild has begun.
+                return new TrackedComponent(reading, 0, 0, recentFailures);
+            }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:
             // its new reading is reported, because a low-space warning may have appeared or
             // cleared.
@@ -96,17 +105,21 @@ public record ComponentStateMachine(
         }
 
         private long requiredGoodPolls(long maxRecoveryPolls) {
-            long polls =
-                    (long) RECOVERY_POLLS
-                            << Math.clamp(recentFailures - 1L, 0, MAX_RECOVERY_DOUBLINGS);
-            return Math.min(polls, Math.max(RECOVERY_POLLS, maxRecoveryPolls));
+            long minPolls =
+                    reported.kind().describesRedundancy()
+                            ? REDUNDANCY_RECOVERY_POLLS
+                            : RECOVERY_POLLS;
+            long polls = minPolls << Math.clamp(recentFailures - 1L, 0, MAX_RECOVERY_DOUBLINGS);
+            return Math.min(polls, Math.max(minPolls, maxRecoveryPolls));
         }
 
         private static int requiredWorsePolls(Component reading) {
             if (reading.health() == Health.UNKNOWN) {
                 return MISSED_POLLS_THRESHOLD;
             }
-            return reading.kind() == Kind.TEMPERATURE ? OVERHEATED_POLLS_THRESHOLD : 1;
+            return reading.kind() == Kind.TEMPERATURE || reading.kind() == Kind.BOND
+                    ? OVERHEATED_POLLS_THRESHOLD
+                    : 1;
         }
     }
 
@@ -121,7 +134,8 @@ public record ComponentStateMachine(
     }
 
     /** Applies one poll, which lists all components that the sensor found. */
-    public ComponentStateMachine onReadings(List<Component> readings) {
+    public ComponentStateMachine onReadings(List<Component> polled) {
+        var readings = polled.stream().flatMap(this::forEachKnownPart).toList();
         if (isSettled() && readings.equals(reportedComponents())) {
             return this;
         }
@@ -137,6 +151,24 @@ public record ComponentStateMachine(
                 .flatMap(tracked -> tracked.afterAbsence(maxRecoveryPolls).stream())
                 .forEach(next::add);
         return new ComponentStateMachine(next, maxRecoveryPolls);
+    }
+
+    /** A failure of the whole sensor makes its known parts unknown, instead of absent. */
+    private Stream<Component> forEachKnownPart(Component reading) {
+        var parts =
+                reportedComponents().stream()
+                        .filter(known ->
+                                reading.name().isEmpty()
+                                        && known.kind().describesRedundancy()
+                                        && reading.hidesHealthOf(known))
+                        .map(known ->
+                                new Component(
+                                        known.kind(),
+                                        known.name(),
+                                        Health.UNKNOWN,
+                                        reading.reason()))
+                        .toList();
+        return parts.isEmpty() ? Stream.of(reading) : parts.stream();
     }
 
     private Optional<TrackedComponent> find(Component component) {

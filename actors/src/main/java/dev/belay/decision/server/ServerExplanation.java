@@ -34,6 +34,11 @@ public final class ServerExplanation {
             case TEMPERATURE -> component.name() + " is overheating";
             case DRIVE -> "drive " + component.name() + suffix;
             case PRESSURE -> component.name() + " pressure is too high";
+            case RAID -> "RAID array " + component.name() + suffix;
+            case ZFS_POOL -> "ZFS pool " + component.name() + suffix;
+            case POWER_SUPPLY -> "power supply " + component.name() + suffix;
+            case FAN -> "fan " + component.name() + suffix;
+            case BOND -> "network bond " + component.name() + suffix;
             case DISK_SPEED -> "the disk holding " + component.name() + " is slow";
             case LINK_LOSS, LINK_DELAY -> "the link to " + component.name() + " is slow";
         };

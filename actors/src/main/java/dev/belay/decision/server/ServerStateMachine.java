@@ -181,11 +181,26 @@ public final class ServerStateMachine {
         return Stream.concat(
                         readings.stream()
                                 .filter(reading ->
-                                        !reading.kind().describesSpeed() || reading.isUnhealthy()),
+                                        !reading.kind().describesSpeed() || reading.isUnhealthy())
+                                .filter(reading ->
+                                        measured.contains(reading)
+                                                || stored.stream()
+                                                        .noneMatch(old ->
+                                                                old.isSameComponent(reading)
+                                                                        && isUnreadFault(
+                                                                                old, readings))),
                         stored.stream()
-                                .filter(old -> old.kind().describesSpeed())
+                                .filter(old ->
+                                        old.kind().describesSpeed() || isUnreadFault(old, readings))
                                 .filter(old -> measured.stream().noneMatch(old::isSameComponent)))
                 .toList();
+    }
+
+    /** A sensor that has stopped answering does not show that a failed part was replaced. */
+    private static boolean isUnreadFault(Component stored, List<Component> readings) {
+        return stored.kind().describesRedundancy()
+                && stored.isUnhealthy()
+                && readings.stream().anyMatch(reading -> reading.hidesHealthOf(stored));
     }
 
     static Decision<ServerEvent, ServerAction> onPrerequisitesReported(

@@ -80,6 +80,7 @@ public final class RebalancePlanner {
             var reason = migrationReason(spec, from, to, balanceMemory);
             if (reason.isPresent()
                     && to.worstUnhealthyComponent(spec).isEmpty()
+                    && to.lostRedundancy().isEmpty()
                     && wouldAcceptMigration(state, to.name())) {
                 migrations.add(
                         new ProposedMigration(spec.name(), from.name(), to.name(), reason.get()));
@@ -171,6 +172,7 @@ public final class RebalancePlanner {
                 && view.servers().stream()
                         .anyMatch(other ->
                                 other.acceptsWork()
+                                        && other.lostRedundancy().isEmpty()
                                         && other.maintenance().isEmpty()
                                         && spec.placement().allows(other.name())
                                         && view.antiAffinityConflicts(spec, other.name())

@@ -47,6 +47,23 @@ class ComponentStateMachineTest {
     }
 
     @Test
+    void failedSensorNeitherForgetsNorRepairsItsParts() {
+        var unreadable = List.of(new Component(Kind.FAN, "", Health.UNKNOWN, "no answer"));
+        submitReadings(Kind.FAN, Health.HEALTHY, 1);
+        stateMachine = stateMachine.onReadings(unreadable);
+        assertThat(stateMachine.reportedComponents())
+                .containsExactly(component(Kind.FAN, Health.HEALTHY));
+
+        submitReadings(Kind.FAN, Health.DEGRADED, 1);
+        for (int poll = 0; poll < 100; poll++) {
+            stateMachine = stateMachine.onReadings(unreadable);
+        }
+
+        assertThat(stateMachine.reportedComponents())
+                .containsExactly(component(Kind.FAN, Health.DEGRADED));
+    }
+
+    @Test
     void reportsUplinkFailureImmediately() {
         submitReadings(Kind.UPLINK, Health.HEALTHY, 5);
         submitReadings(Kind.UPLINK, Health.FAILED, 1);

@@ -19,6 +19,7 @@ import static dev.belay.decision.server.ServerStateMachineTest.SERVER;
 import static dev.belay.decision.server.ServerStateMachineTest.joinRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -205,6 +206,29 @@ class ServerFencingProofTest {
                     .containsExactly(new ServerEvent.ComponentsChanged(NOW, List.of(NO_CARRIER)));
             assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), componentsReport))
                     .isTrue();
+        }
+
+        @Test
+        void keepsLostRedundancyUntilItIsMeasuredAgain() {
+            var fault =
+                    new Component(Component.Kind.FAN, "one", Component.Health.DEGRADED, "stopped");
+            var unread = new Component(Component.Kind.FAN, "", Component.Health.UNKNOWN, "hung");
+            var repaired = new Component(Component.Kind.FAN, "one", Component.Health.HEALTHY, "");
+
+            assertThat(storedAfter(fault, List.of(unread))).containsExactly(unread, fault);
+            assertThat(storedAfter(fault, List.of(unread, fault))).containsExactly(unread, fault);
+            assertThat(storedAfter(fault, List.of(repaired))).containsExactly(repaired);
+            assertThat(storedAfter(fault, List.of())).isEmpty();
+        }
+
+        private static List<Component> storedAfter(Component stored, List<Component> readings) {
+            var state =
+                    applyServerEvents(
+                            LIVE, List.of(new ServerEvent.ComponentsChanged(NOW, List.of(stored))));
+            var report = new ServerInput.ComponentsReported(INCARNATION_2, readings);
+            var next = applyServerEvents(state, decideAccepted(state, report).events());
+            assertThat(isIgnored(next, report)).as("a repeated report").isTrue();
+            return ServerState.asLive(next).orElseThrow().components();
         }
 
         @Test

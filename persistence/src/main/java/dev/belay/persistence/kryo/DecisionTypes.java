@@ -108,6 +108,13 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(220, Component.Kind.class);
         registry.since(
                 4, Component.Kind.DISK_SPEED, Component.Kind.LINK_LOSS, Component.Kind.LINK_DELAY);
+        registry.since(
+                5,
+                Component.Kind.RAID,
+                Component.Kind.ZFS_POOL,
+                Component.Kind.POWER_SUPPLY,
+                Component.Kind.FAN,
+                Component.Kind.BOND);
         registry.nested(221, Component.Health.class);
         registry.nested(222, QemuInfo.class);
         registry.extensible(225, SerializationDefaults.ORPHANED_DISKS);

@@ -118,6 +118,7 @@ final class VmPlacement {
         return server.quarantined()
                 ? " although it is quarantined (no other server is available)"
                 : server.worstUnhealthyComponent(spec)
+                        .or(server::lostRedundancy)
                         .map(component ->
                                 " although %s (no healthier server is available)"
                                         .formatted(ServerExplanation.unhealthyReason(component)))

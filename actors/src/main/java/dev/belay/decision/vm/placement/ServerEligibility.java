@@ -91,6 +91,7 @@ public final class ServerEligibility {
         return view.servers().stream()
                 .sorted(
                         Comparator.comparing((ServerView server) -> worstHealth(spec, server))
+                                .thenComparing(server -> server.lostRedundancy().isPresent())
                                 .thenComparingLong(
                                         server -> view.antiAffinityConflicts(spec, server.name()))
                                 .thenComparingInt(server ->

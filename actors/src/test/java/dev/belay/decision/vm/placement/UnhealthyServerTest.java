@@ -114,6 +114,32 @@ class UnhealthyServerTest {
                 Map.of());
     }
 
+    @ParameterizedTest
+    @EnumSource(names = {"RAID", "ZFS_POOL", "POWER_SUPPLY", "FAN", "BOND"})
+    void serverWithoutRedundancyKeepsItsVmsAndComesLastForNewOnes(Kind kind) {
+        var roomy = upServer(ALPHA, INCARNATION_2, 8192);
+        var degraded =
+                context(
+                        withComponents(
+                                roomy, new Component(kind, "one", Health.DEGRADED, "broken")),
+                        HEALTHY_BETA);
+        var unknown =
+                context(
+                        withComponents(roomy, new Component(kind, "", Health.UNKNOWN, "hung")),
+                        HEALTHY_BETA);
+
+        assertThat(stateAfter(RUNNING, degraded, TICK)).isEqualTo(RUNNING);
+        assertThat(stateAfter(LOCKSTEP, degraded, TICK)).isEqualTo(LOCKSTEP);
+        assertThat(
+                        ServerEligibility.rankServers(RUNNING.spec(), degraded.view())
+                                .map(ServerView::name))
+                .containsExactly(BETA, ALPHA);
+        assertThat(
+                        ServerEligibility.rankServers(RUNNING.spec(), unknown.view())
+                                .map(ServerView::name))
+                .containsExactly(ALPHA, BETA);
+    }
+
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
                         instanceof Accepted<VmEvent, VmAction> accepted
@@ -382,7 +408,10 @@ class UnhealthyServerTest {
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.SHARED, "br1")).isPresent())
                 .isEqualTo(kind == Kind.MEMORY || kind == Kind.TEMPERATURE || kind == Kind.DRIVE);
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.EPHEMERAL, "br0")).isPresent())
-                .isEqualTo(kind != Kind.PRESSURE && !kind.describesSpeed());
+                .isEqualTo(
+                        kind != Kind.PRESSURE
+                                && !kind.describesSpeed()
+                                && !kind.describesRedundancy());
     }
 
     @Test
