@@ -2,7 +2,8 @@
 // docs/developer/change-maps.md has the format, and explains why most marks need no sync.
 //
 // BELAY_CHANGE_MAPS lists the maps, one path per line. They are not memory-mapped, because a disk error would then
-// kill the process instead of failing one write.
+// kill the process instead of failing one write. BELAY_ADDED_CHANGE_MAPS names a file to which the node appends the
+// map of each disk that it adds later, before the process opens that disk.
 
 #define _GNU_SOURCE
 #include "changes.h"
@@ -53,7 +54,9 @@ struct map {
     uint32_t chunks[MAX_CHUNKS], regions[MAX_CHUNKS];
 };
 
-static struct map *maps;
+static struct map *_Atomic maps;
+static pthread_mutex_t opening_lock = PTHREAD_MUTEX_INITIALIZER;
+static int added_list = -1;
 
 static struct checked with_check(uint32_t value, uint32_t index) {
     return (struct checked){value, ~(value * 0x9e3779b1u + index)};
@@ -93,11 +96,10 @@ static bool open_map(const char *path) {
 
 // Runs at the first write, because the node prepares the maps while the process starts.
 static bool open_maps(void) {
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static _Atomic bool are_open;
     static const char *remaining;
     if (are_open) return true;
-    pthread_mutex_lock(&lock);
+    pthread_mutex_lock(&opening_lock);
     if (!remaining) remaining = getenv("BELAY_CHANGE_MAPS") ?: "";
     while (*remaining) {
         char path[PATH_MAX];
@@ -106,9 +108,31 @@ static bool open_maps(void) {
         if (!open_map(path)) break;
         remaining += length + (remaining[length] == '\n');
     }
-    are_open = !*remaining;
-    pthread_mutex_unlock(&lock);
+    const char *list = getenv("BELAY_ADDED_CHANGE_MAPS");
+    if (list && added_list < 0) added_list = TEMP_FAILURE_RETRY(open(list, O_RDONLY | O_CLOEXEC));
+    are_open = !*remaining && (!list || added_list >= 0);
+    pthread_mutex_unlock(&opening_lock);
     return are_open;
+}
+
+// A newer map hides an older one whose disk had the same inode.
+static bool open_added_maps(void) {
+    static off_t offset;
+    if (added_list < 0) return true;
+    pthread_mutex_lock(&opening_lock);
+    bool succeeded;
+    for (;;) {
+        char path[PATH_MAX];
+        ssize_t length = TEMP_FAILURE_RETRY(pread(added_list, path, sizeof path, offset));
+        char *end = length > 0 ? memchr(path, '\n', length) : NULL;
+        succeeded = length >= 0;
+        if (!end) break;
+        *end = 0;
+        if (!(succeeded = open_map(path))) break;
+        offset += end - path + 1;
+    }
+    pthread_mutex_unlock(&opening_lock);
+    return succeeded;
 }
 
 // --- Marking ------------------------------------------------------------------------------------------
@@ -168,6 +192,7 @@ void forget_descriptor(int fd) {
 static bool find_map(int fd, struct map **result) {
     bool is_cacheable = fd >= 0 && fd < CACHED_DESCRIPTORS;
     if (is_cacheable && (*result = maps_by_descriptor[fd])) return true;
+    if (!open_added_maps()) return false;
     // Unlike fstat, this asks for no timestamps, which can take a round trip or a journal write.
     struct statx file;
     if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_INO, &file) != 0) return false;
@@ -180,7 +205,7 @@ static bool find_map(int fd, struct map **result) {
 
 int mark_change(int fd, uint64_t offset, uint64_t length) {
     struct map *map = NULL;
-    if (!open_maps() || (maps && length && !find_map(fd, &map))) return -1;
+    if (!open_maps() || ((maps || added_list >= 0) && length && !find_map(fd, &map))) return -1;
     if (!map) return 0;
     // A second writer must not pass a mark that is not durable yet.
     pthread_mutex_lock(&map->lock);

@@ -1,6 +1,7 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
 import java.io.IOException;
@@ -146,6 +147,15 @@ class ConsoleFleetTest {
         browser.click("Summary");
         browser.awaitText("dl", "(pending), 42 MiB");
         browser.saveScreenshots("pending");
+        browser.openTab("devices");
+        browser.openAndSubmitDialog("Add NIC");
+        browser.awaitText("dialog[open]", "gets this without a reboot", "waits for its next start");
+        browser.saveScreenshots("hotplug");
+        browser.click("Close");
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> !cluster.vm(FIRST).has("adding"));
+        assertThat(cluster.vm(FIRST).path("pending").findValuesAsText("field"))
+                .containsExactly("cpus");
+        browser.click("Summary");
 
         browser.submitDialogAndAwaitClose("Power off");
         browser.awaitText("h1", "is stopped");

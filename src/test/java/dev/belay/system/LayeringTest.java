@@ -178,7 +178,7 @@ class LayeringTest {
                 "dev.belay.qemu",
                 ". uplink",
                 "site",
-                "pair backup isolated",
+                "pair backup isolated hotplug",
                 "lockstep migration",
                 "mirror",
                 "replication",

@@ -19,6 +19,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Carries out an operator's actions with the command line, and updates the model. */
@@ -51,6 +53,7 @@ final class OperatorActions {
         actions.put("create", _ -> create());
         actions.put("change", this::change);
         actions.put("write", this::write);
+        actions.put("plug", this::plug);
         actions.put("stop", this::stop);
         actions.put("rename", this::rename);
         actions.put("snapshot", this::snapshot);
@@ -117,8 +120,8 @@ final class OperatorActions {
                 kernel: %s
                 initrd: %s
                 commandLine: %s belay.shell=10 belay.ip=%s/24
-                disks: [{name: data, kind: mirrored, image: %s}]
-                nics: [{bridge: br0}]
+                disks: [{name: data, kind: mirrored, image: %s}%s]
+                nics: [{bridge: br0}%s]
                 """
                         .formatted(
                                 vm.name,
@@ -128,7 +131,13 @@ final class OperatorActions {
                                 System.getenv("BELAY_GUEST_INITRD"),
                                 TestVm.KERNEL_OPTIONS,
                                 vm.address,
-                                image));
+                                image,
+                                IntStream.range(0, vm.addedDisks)
+                                        .mapToObj(
+                                                ", {name: added%d, kind: mirrored, sizeMiB: 4}"
+                                                        ::formatted)
+                                        .collect(Collectors.joining()),
+                                ", {bridge: br0}".repeat(vm.addedNics)));
     }
 
     private Path fileOf(Machine vm) throws IOException {
@@ -234,6 +243,30 @@ final class OperatorActions {
                 .isEqualTo("0");
     }
 
+    private void plug(Machine vm) throws IOException {
+        start(vm);
+        var guest = new GuestClient(vm.address);
+        cluster.awaitReachable(guest);
+        var bootId = guest.bootId();
+        vm.addedDisks++;
+        vm.addedNics = Math.min(vm.addedNics + 1, 3);
+        assertThat(apply(writeAllFiles()).output())
+                .contains("0 created, 1 changed")
+                .doesNotContain("next start");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() ->
+                        guest.runShell("ls -d /sys/block/vd* /sys/class/net/eth* | wc -l")
+                                        .equals(String.valueOf(2 + vm.addedDisks + vm.addedNics))
+                                && !cluster.vm(vm.name).has("adding"));
+        assertThat(guest.bootId()).isEqualTo(bootId);
+    }
+
+    /** The VM has the disks of the snapshot or backup again. */
+    private void takeDevices(Machine vm, Machine owner, String source) {
+        vm.addedDisks = Objects.requireNonNull(owner.addedDisksBySource.get(source));
+        vm.addedNics = cluster.vm(vm.name).path("nics").size() - 1;
+    }
+
     private void rename(Machine vm) throws IOException {
         var newName = freeName(vm);
         requireDisks(vm);
@@ -257,6 +290,7 @@ final class OperatorActions {
         var name = "snapshot-" + counter++;
         cluster.belay("vm snapshot %s %s --wait".formatted(vm.name, name));
         vm.dataBySnapshot.put(name, vm.data);
+        vm.addedDisksBySource.put(name, vm.addedDisks);
     }
 
     private void revert(Machine vm) throws IOException {
@@ -268,6 +302,7 @@ final class OperatorActions {
         cluster.belay("vm revert %s %s --yes".formatted(vm.name, name));
         vm.data = Objects.requireNonNull(vm.dataBySnapshot.get(name));
         vm.hasDisks = vm.isRunning;
+        takeDevices(vm, vm, name);
         applyUnchangedFiles();
     }
 
@@ -279,6 +314,7 @@ final class OperatorActions {
         var name = model.pick(vm.dataBySnapshot.keySet());
         cluster.belay("vm clone %s %s --from %s".formatted(vm.name, clone.name, name));
         clone.data = Objects.requireNonNull(vm.dataBySnapshot.get(name));
+        takeDevices(clone, vm, name);
         model.existing.add(clone);
         // The clone gets an IP address of its own.
         assertThat(apply(writeAllFiles()).output()).contains("0 created, 1 changed");
@@ -296,6 +332,7 @@ final class OperatorActions {
                         .findFirst()
                         .orElseThrow();
         vm.dataByBackup.put(backup.path().toString(), vm.data);
+        vm.addedDisksBySource.put(backup.path().toString(), vm.addedDisks);
     }
 
     private void restore(Machine vm) throws IOException {
@@ -308,6 +345,7 @@ final class OperatorActions {
         cluster.belay("vm restore %s --replace --as %s --wait".formatted(backup, vm.name));
         vm.data = Objects.requireNonNull(vm.dataByBackup.get(backup));
         vm.description = cluster.vm(vm.name).path("description").asText("");
+        takeDevices(vm, vm, backup);
         vm.isRunning = true;
         vm.hasDisks = true;
         applyUnchangedFiles();

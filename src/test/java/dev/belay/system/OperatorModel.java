@@ -14,11 +14,17 @@ final class OperatorModel {
         final String address;
         final Map<String, String> dataBySnapshot = new LinkedHashMap<>();
         final Map<String, String> dataByBackup = new LinkedHashMap<>();
+
+        /** By the name of a snapshot, or the directory of a backup. */
+        final Map<String, Integer> addedDisksBySource = new LinkedHashMap<>();
+
         String name;
         String data = "";
         String description = "";
         boolean isRunning;
         long lastEpoch;
+        int addedDisks;
+        int addedNics;
 
         /** False between a revert or restore and the next start. */
         boolean hasDisks;

@@ -79,8 +79,8 @@ class OperatorSequenceTest {
                             .toList();
             assertThat(copies)
                     .as("the up-to-date copies of %s in %s", vm.name, files)
-                    .hasSize(vm.hasDisks ? 2 : 0);
-            for (var copy : copies) {
+                    .hasSize(vm.hasDisks ? 2 * (1 + vm.addedDisks) : 0);
+            for (var copy : copies.stream().filter(file -> file.endsWith("data.raw")).toList()) {
                 assertThat(readData(copy)).as("%s in %s", vm.name, copy).isEqualTo(vm.data);
             }
             ownedFiles.addAll(copies);

@@ -38,26 +38,24 @@ class PendingChangeTest {
         cluster.finishUpdate();
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
         assertThat(guest.appendLineToDisk("kept")).contains(1L);
-        cluster.belay("vm change web --cpus 2 --disk extra=16M");
+        cluster.belay("vm change web --cpus 2 --memory 160");
 
         cluster.awaitField("web", "protection", "^PROTECTED");
         cluster.belay("vm migrate web --wait");
         cluster.awaitField("web", "protection", "^PROTECTED");
-        assertThat(qemuCommand("web")).contains("-smp 1").containsOnlyOnce("virtio-blk-pci");
+        assertThat(qemuCommand("web")).contains("-smp 1").contains("-m 128");
         var server = cluster.serverOf("web");
         long epoch = cluster.epoch("web");
         lab.cutPower(server);
         cluster.awaitNewerEpoch("web", epoch, guest);
-        assertThat(qemuCommand("web")).contains("-smp 1").containsOnlyOnce("virtio-blk-pci");
+        assertThat(qemuCommand("web")).contains("-smp 1").contains("-m 128");
         lab.start(server);
         cluster.awaitField("web", "protection", "^PROTECTED");
 
         epoch = cluster.epoch("web");
         cluster.belay("vm reboot web --wait");
         cluster.awaitNewerEpoch("web", epoch, guest);
-        assertThat(qemuCommand("web"))
-                .contains("-smp 2")
-                .containsPattern("virtio-blk-pci.*virtio-blk-pci");
+        assertThat(qemuCommand("web")).contains("-smp 2").contains("-m 160");
         assertThat(cluster.vm("web").has("pending")).isFalse();
 
         cluster.awaitField("web", "protection", "^PROTECTED");

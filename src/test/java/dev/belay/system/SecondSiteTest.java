@@ -343,6 +343,14 @@ class SecondSiteTest {
         assertThat(berlin.belay("apply --prune --yes -f " + files)).contains("0 deleted");
         guests.forEach(guest -> assertThat(guest.appendLineToDisk("last")).contains(1L));
 
+        new ChecksummedVm(hamburg, "db", guests.getFirst()).awaitProtected();
+        assertThat(hamburg.belay("vm change db --disk extra=8M")).contains("got this");
+        assertThat(
+                        guests.getFirst()
+                                .runShell(
+                                        "until [ -b /dev/vdb ]; do usleep 10000; done; echo added | dd of=/dev/vdb conv=sync,fsync; echo $?"))
+                .isEqualTo("0");
+
         berlin.belay("site takeover --all hamburg");
 
         assertThat(berlin.lab().qemuProcesses("db").getFirst().startTimeTicks())
@@ -351,6 +359,7 @@ class SecondSiteTest {
             berlin.awaitReachable(guest);
             assertThat(guest.diskLineCount()).isEqualTo(1);
         }
+        assertThat(guests.getFirst().runShell("head -n 1 /dev/vdb")).isEqualTo("added");
     }
 
     @Test

@@ -9,6 +9,8 @@ import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -36,6 +38,7 @@ final class ArpProber implements AutoCloseable {
     private final byte[] guestIp;
     private final int interfaceIndex;
     private final byte[] localMac;
+    private final Map<Long, Long> firstNicByProbe = new HashMap<>();
     private final Thread thread;
     private volatile boolean closed;
 
@@ -145,7 +148,12 @@ final class ArpProber implements AutoCloseable {
             return;
         }
         long sequenceNumber = ByteBuffer.wrap(frame).getInt(2) & 0xFFFFFF;
-        if (Arrays.equals(frame, 0, 6, macForProbe(sequenceNumber), 0, 6)) {
+        if (!Arrays.equals(frame, 0, 6, macForProbe(sequenceNumber), 0, 6)) {
+            return;
+        }
+        // Linux answers on each of a guest's NICs. A second instance repeats the same MAC address.
+        long nic = ByteBuffer.wrap(frame).getLong(6) >>> 16;
+        if (firstNicByProbe.computeIfAbsent(sequenceNumber, _ -> nic) == nic) {
             recorder.record("net", "is-at", "vm", guest.name(), "id", sequenceNumber);
         }
     }

@@ -1,6 +1,7 @@
 package dev.belay.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.os.Await;
@@ -16,12 +17,14 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * The disk operations of a chaos run: snapshot, backup, revert, resize, verification and damage.
- * Each throws {@link LabException} if its request is rejected.
+ * The disk operations of a chaos run: snapshot, backup, revert, resize, hotplug, verification and
+ * damage. Each throws {@link LabException} if its request is rejected.
  */
 final class DiskActions {
     private static final Duration TIMEOUT = Duration.ofSeconds(45);
     private static final int GROWTH_MIB = 4;
+    private static final int MAX_DISKS = 8;
+    private static final int MAX_NICS = 3;
 
     /** How long the guest writes between the snapshot and the revert. */
     private static final long REVERT_DELAY_MILLIS = 1500;
@@ -71,6 +74,30 @@ final class DiskActions {
                 vm,
                 "{\"disks\": [{\"name\": %s, \"sizeMiB\": %d}]}"
                         .formatted(disk.path("name"), disk.path("sizeMiB").asInt() + GROWTH_MIB));
+    }
+
+    void addDevices(String vm) {
+        var spec = fetchVm(vm);
+        var patch = Mappers.PLAIN.createObjectNode();
+        int disks = spec.path("disks").size();
+        int nics = spec.path("nics").size();
+        if (disks < MAX_DISKS && spec.at("/disks/0/kind").asText().equals("MIRRORED")) {
+            patch.putArray("disks")
+                    .addObject()
+                    .put("name", "added" + disks)
+                    .put("sizeMiB", GROWTH_MIB)
+                    .put("add", true);
+        }
+        if (nics < MAX_NICS) {
+            patch.putArray("nics")
+                    .addObject()
+                    .put("number", nics + 1)
+                    .put("bridge", spec.at("/nics/0/bridge").asText());
+        }
+        if (patch.isEmpty()) {
+            throw new LabException(vm + " has enough devices");
+        }
+        send("PATCH", vm, patch.toString());
     }
 
     /**

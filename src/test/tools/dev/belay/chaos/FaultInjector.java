@@ -107,6 +107,9 @@ final class FaultInjector {
             case GROW_DISK ->
                     InjectionFailedException.attemptWithUndo(
                             () -> diskActions.orElseThrow().growDisk(vm), () -> {});
+            case HOTPLUG ->
+                    InjectionFailedException.attemptWithUndo(
+                            () -> diskActions.orElseThrow().addDevices(vm), () -> {});
             case REVERT -> diskActions.orElseThrow().snapshotAndRevert(vm);
             case MAINTENANCE -> cluster.enterMaintenance(node);
             default -> cluster.inject(kind, vm, node);

@@ -52,6 +52,8 @@ enum FaultKind {
     REVERT("revert", Target.GUEST, 0, 0),
     BACKUP("backup", Target.GUEST, 1, 1),
     GROW_DISK("grow", Target.GUEST, 1, 1),
+    /** Adds a disk and a NIC. */
+    HOTPLUG("plug", Target.GUEST, 1, 1),
     /** Switches the node between the previous release and this build. */
     UPDATE_NODE("update", Target.ANY_NODE, 1, 3),
     ADD_SERVER("join", Target.ANY_SERVER, 1, 5),

@@ -474,7 +474,8 @@ final class LabCluster implements TargetCluster {
                     SNAPSHOT,
                     REVERT,
                     BACKUP,
-                    GROW_DISK ->
+                    GROW_DISK,
+                    HOTPLUG ->
                     throw new IllegalArgumentException(kind.label() + " is an operator action");
             case OWN_COPY_TRUNCATE,
                     OWN_COPY_ROLL_BACK,

@@ -18,6 +18,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DeviceCounts;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -479,6 +480,15 @@ final class ServerModel {
                     sendToVmEntity(world, vm, new VmInput.DiskJobFinished(job));
             case ReplicaCommand.CancelCopy
                             _ -> {} // Not modeled: a canceled copy is just another failed start.
+            case ReplicaCommand.PlugDevices(var request) ->
+                    sendToVmEntity(
+                            world,
+                            vm,
+                            new VmInput.DevicesPlugged(
+                                    request.replicaId(),
+                                    request.attempt(),
+                                    DeviceCounts.of(request.spec()),
+                                    ""));
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
                     sendToVmEntity(world, vm, new VmInput.DisksGrown(replicaId, disks));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {

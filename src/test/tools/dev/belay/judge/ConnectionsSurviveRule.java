@@ -95,11 +95,11 @@ final class ConnectionsSurviveRule implements HistoryRule {
                         .flatMap(fault -> fault.nodes().stream())
                         .distinct()
                         .count();
-        // A disk is not mirrored while it is being enlarged, so "grow" is harmless only if no node
-        // is faulty.
+        // A VM has no second copy during "grow" and "plug", so they are harmless only if no node is
+        // faulty.
         var harmlessKinds =
                 faultyNodeCount == 0
-                        ? Set.of("snapshot", "backup", "grow")
+                        ? Set.of("snapshot", "backup", "grow", "plug")
                         : Set.of("snapshot", "backup");
         boolean vmWasDisrupted =
                 faults.stream()

@@ -8,6 +8,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DeviceCounts;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
@@ -241,6 +242,13 @@ public sealed interface VmAction {
             disks = List.copyOf(disks);
         }
     }
+
+    /**
+     * Gives the guest the devices of {@code spec} beyond {@code before}. The replica must have no
+     * peer. Each attempt has one result, {@link VmInput.DevicesPlugged}, however often it is sent.
+     */
+    record PlugDevices(ReplicaId replicaId, long attempt, DeviceCounts before, VmSpec spec)
+            implements ReplicaCommand {}
 
     /**
      * Schedules {@link VmInput.SwitchoverReady} as a fallback, in case the primary's server does

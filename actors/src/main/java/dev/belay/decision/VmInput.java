@@ -8,6 +8,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.Since;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import dev.belay.model.spec.DeviceCounts;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.HealthVerdict;
@@ -220,6 +221,14 @@ public sealed interface VmInput {
             disks = List.copyOf(disks);
         }
     }
+
+    /**
+     * The final result of {@link VmAction.PlugDevices}.
+     *
+     * @param failure why the guest lacks the other devices, or empty
+     */
+    record DevicesPlugged(ReplicaId replicaId, long attempt, DeviceCounts present, String failure)
+            implements VmInput {}
 
     /** The guest's kernel panicked; the replica is paused. */
     record GuestPanicked(@WireName("right") ReplicaId replicaId) implements VmInput {}

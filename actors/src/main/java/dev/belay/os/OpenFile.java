@@ -11,7 +11,7 @@ import java.lang.foreign.Linker;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
-/** A file descriptor, for the kinds of locking that Java lacks. All methods block. */
+/** A file descriptor, for the kinds of locking and opening that Java lacks. All methods block. */
 public final class OpenFile implements AutoCloseable {
     private static final int O_RDWR = 2;
     private static final int O_EXCL = 0x80;
@@ -27,6 +27,20 @@ public final class OpenFile implements AutoCloseable {
                     FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS),
                     Linker.Option.firstVariadicArg(2));
 
+    private static final long TUNSETIFF = 0x400454caL;
+
+    /** IFF_TAP, IFF_NO_PI and IFF_VNET_HDR, as QEMU sets them. */
+    private static final short TAP_FLAGS = 0x5002;
+
+    private static final int IFREQ_BYTES = 40;
+    private static final int IFNAMSIZ = 16;
+
+    private static final MethodHandle IOCTL =
+            KernelCall.downcall(
+                    "ioctl",
+                    FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, ADDRESS),
+                    Linker.Option.firstVariadicArg(2));
+
     private final int descriptor;
 
     private OpenFile(int descriptor) {
@@ -35,6 +49,30 @@ public final class OpenFile implements AutoCloseable {
 
     public static OpenFile forLocking(Path file) throws IOException {
         return of(file, open(file, O_RDWR));
+    }
+
+    public static OpenFile ofTap(String tap) throws IOException {
+        var device = Path.of("/dev/net/tun");
+        var file = of(device, open(device, O_RDWR));
+        int error =
+                KernelCall.run((arena, callState) -> {
+                    var request = arena.allocate(IFREQ_BYTES, Long.BYTES);
+                    request.asSlice(0, IFNAMSIZ).setString(0, tap);
+                    request.set(JAVA_SHORT, IFNAMSIZ, TAP_FLAGS);
+                    return (int) IOCTL.invokeExact(callState, file.descriptor, TUNSETIFF, request)
+                                    == 0
+                            ? 0
+                            : KernelCall.errno(callState);
+                });
+        if (error != 0) {
+            file.close();
+            throw new IOException("cannot open the tap device %s: error %d".formatted(tap, error));
+        }
+        return file;
+    }
+
+    int descriptor() {
+        return descriptor;
     }
 
     /**

@@ -204,6 +204,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                             .thenRun(() ->
                                     sendToVmEntity.accept(
                                             new VmInput.DisksGrown(replicaId, disks)));
+            case ReplicaCommand.PlugDevices(var request) ->
+                    replicas.plugDevices(request).thenAccept(sendToVmEntity);
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) ->
                     pairOperations.onLockstepCommitted(replicaId, peer);
             case ReplicaCommand.Terminate(var replicaId, var kill) -> terminate(replicaId, kill);

@@ -2,6 +2,8 @@ package dev.belay.replica;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
@@ -127,6 +129,9 @@ public interface Replicas {
      * reason.
      */
     CompletionStage<Void> growDisks(ReplicaId replica, List<DiskSpec> disks);
+
+    /** Adds devices to a guest. The stage fails if the result is not known yet. */
+    CompletionStage<VmInput.DevicesPlugged> plugDevices(VmAction.PlugDevices request);
 
     /**
      * Returns whether a job of the same kind as {@code job} is reading the VM's disks on this

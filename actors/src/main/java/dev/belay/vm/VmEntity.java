@@ -192,7 +192,8 @@ public final class VmEntity
                         view,
                         unreportedFailoverSteps,
                         environment.supports(ClusterFeature.MIRROR_CONVERSION),
-                        environment.supports(ClusterFeature.PASSED_CHECKS));
+                        environment.supports(ClusterFeature.PASSED_CHECKS),
+                        environment.supports(ClusterFeature.HOTPLUG));
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
             lastNoOpTick =
@@ -420,6 +421,7 @@ public final class VmEntity
                     VmInput.UndoRevert _,
                     VmInput.StartFromOutdatedCopy _,
                     VmEvent.ChangeDeferred _,
+                    VmAction.PlugDevices _,
                     VmEvent.VmRenamed _,
                     VmEvent.RenameCompleted _,
                     VmEvent.RevertRequested _,

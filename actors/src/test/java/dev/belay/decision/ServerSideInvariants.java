@@ -130,6 +130,10 @@ public final class ServerSideInvariants {
                                 .isInstanceOf(VmAction.StopReplica.class);
                 case ReplicaCommand.GrowDisks(var replicaId, _) ->
                         assertThat(activeReplicaId(before)).as(description).contains(replicaId);
+                case ReplicaCommand.PlugDevices(var request) ->
+                        assertThat(activeReplicaId(before))
+                                .as(description)
+                                .contains(request.replicaId());
                 case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
                     assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(before.activePair().filter(pair -> pair.peer().equals(peer)))

@@ -36,6 +36,9 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.DeviceCounts;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
@@ -49,6 +52,7 @@ import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -72,6 +76,7 @@ class WalkTest {
 
     private static final int FIRST_COPY_REPORT_SEED = 1_000_000;
 
+    private static final long FIRST_HOTPLUG_SEED = 2_000_000;
     private static final int RANDOM_STEPS = 200;
     private static final int MAX_RECOVERY_STEPS = 150;
     private static final List<ServerName> SERVERS = List.of(ALPHA, BETA);
@@ -101,6 +106,49 @@ class WalkTest {
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError("seed=%d: %s".formatted(seed, e.getMessage()), e);
         }
+    }
+
+    @Test
+    void completesOrUndoesInterruptedHotplug() {
+        var transitions = new TreeSet<String>();
+        LongStream.range(0, DISK_CHANGE_WALKS)
+                .forEach(i -> walkVm(FIRST_HOTPLUG_SEED + 2 * i + 1, transitions));
+
+        assertThat(
+                        transitions.stream()
+                                .filter(transition ->
+                                        transition.matches(".*-Hotplug(Began|Ended)-.*")))
+                .containsExactly(
+                        "Lockstep -HotplugBegan-> Lockstep",
+                        "Running -HotplugBegan-> Running",
+                        "Running -HotplugEnded-> Running");
+    }
+
+    private static VmInput randomHotplugInput(RandomGenerator random, VmState.Present state) {
+        var hotplug = state.vm().hotplug();
+        if (hotplug.isInProgress() && state instanceof VmState.Running running) {
+            return new VmInput.DevicesPlugged(
+                    running.replicaId(),
+                    hotplug.attempt() - random.nextInt(2),
+                    random.nextBoolean()
+                            ? DeviceCounts.of(state.spec())
+                            : hotplug.before().orElseThrow(),
+                    "");
+        }
+        var spec = state.vm().requestedSpec();
+        var disk =
+                new DiskSpec(
+                        "added" + spec.disks().size(),
+                        DiskKind.MIRRORED,
+                        Optional.empty(),
+                        "raw",
+                        1);
+        return hotplug.isRequested()
+                ? new VmInput.Tick()
+                : new VmInput.ChangeOrDefer(
+                        spec.withDisks(
+                                Stream.concat(spec.disks().stream(), Stream.of(disk)).toList()),
+                        spec);
     }
 
     @Test
@@ -294,7 +342,19 @@ class WalkTest {
                     && random.nextInt(6) == 0) {
                 input = randomCopyInput(random, present, step);
             }
-            state = applyInput(state, randomContext(random), input, history, transitions);
+            boolean plugsDevices = seed >= FIRST_HOTPLUG_SEED;
+            if (plugsDevices
+                    && state instanceof VmState.Present present
+                    && random.nextInt(6) == 0) {
+                input = randomHotplugInput(random, present);
+            }
+            state =
+                    applyInput(
+                            state,
+                            randomContext(random).pluggingDevices(plugsDevices),
+                            input,
+                            history,
+                            transitions);
         }
         while (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
             state =
@@ -364,7 +424,7 @@ class WalkTest {
     private static boolean hasConverged(VmState state) {
         if (state instanceof VmState.Present present
                 && (present.vm().intent().revert().isPresent()
-                        || (present.vm().isResizingDisks() && present.vm().shouldRun()))) {
+                        || (present.vm().isChangingHardware() && present.vm().shouldRun()))) {
             return false;
         }
         return switch (state) {
@@ -426,6 +486,12 @@ class WalkTest {
                     serverLost(s.vm().mirror().get());
             case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().shouldRun() ->
                     new VmInput.Tick();
+            case VmState.Running s when s.vm().hotplug().isInProgress() ->
+                    new VmInput.DevicesPlugged(
+                            s.replicaId(),
+                            s.vm().hotplug().attempt(),
+                            DeviceCounts.of(s.spec()),
+                            "");
             case VmState.Running s when s.vm().isResizingDisks() ->
                     new VmInput.DisksGrown(s.replicaId(), s.vm().spec().disks());
             case VmState.Running s -> new VmInput.BackOffElapsed(s.vm().epoch());

@@ -24,6 +24,7 @@ import java.util.function.BiConsumer;
  */
 final class FakePairOperations implements PairOperations {
     volatile boolean vouchesForPeers;
+    volatile RuntimeException conversionFailure = new UnsupportedOperationException();
     final Map<ReplicaId, Long> extendedDeadlines = new ConcurrentHashMap<>();
 
     private static <T> CompletionStage<T> unsupported() {
@@ -106,6 +107,6 @@ final class FakePairOperations implements PairOperations {
     @Override
     public CompletionStage<Void> convert(
             VmAction.StartConversion command, BiConsumer<SyncStage, Integer> progress) {
-        return unsupported();
+        return CompletableFuture.failedFuture(conversionFailure);
     }
 }

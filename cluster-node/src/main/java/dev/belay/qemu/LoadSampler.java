@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -126,7 +127,9 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
             var tapTraffic = totalTraffic(replica.taps(), trafficByDevice);
             return Optional.of(
                     new LoadHistory.Counters(
-                            replica.replicaId().epoch().value(),
+                            // Counters from before CPUs were added are not comparable.
+                            Objects.hash(
+                                    replica.replicaId().epoch().value(), manifest.spec().cpus()),
                             userAndSystemTicks / TICKS_PER_SECOND / manifest.spec().cpus(),
                             memoryBytes(
                                     Files.readAllLines(procDirectory.resolve("status")), "VmRSS:"),

@@ -2,6 +2,8 @@ package dev.belay.qemu;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
@@ -11,6 +13,7 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.hotplug.DevicePlugger;
 import dev.belay.qemu.mirror.DiskResize;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQmp;
@@ -182,7 +185,9 @@ final class QemuReplicas implements Replicas {
     private Optional<Replica> findWithOtherNics(ReplicaId replicaId, List<NicSpec> nics) {
         return context.replicas()
                 .find(replicaId)
-                .filter(replica -> replica.isRunning() && !replica.spec().nics().equals(nics));
+                .filter(replica -> replica.isRunning() && !replica.spec().nics().equals(nics))
+                // Otherwise a NIC is being added, or the command is from before that.
+                .filter(replica -> replica.spec().nics().size() == nics.size());
     }
 
     private void reconnectNicsNow(ReplicaId replicaId, List<NicSpec> nics) throws IOException {
@@ -199,15 +204,45 @@ final class QemuReplicas implements Replicas {
 
     @Override
     public CompletionStage<Void> growDisks(ReplicaId replicaId, List<DiskSpec> disks) {
-        // A resize must not overlap with a backup. The backup's snapshot is attached to QEMU block
-        // nodes that the resize replaces.
+        return changeHardware(
+                "resize the disks of",
+                replicaId,
+                "A disk could not be resized, and has no mirror until the resize succeeds. Belay retries, and restarting the VM also resizes the disk.",
+                replica -> {
+                    new DiskResize(context.settings(), replica).growTo(disks);
+                    return VmWorkQueue.voidResult();
+                });
+    }
+
+    @Override
+    public CompletionStage<VmInput.DevicesPlugged> plugDevices(VmAction.PlugDevices request) {
+        return changeHardware(
+                "add devices to",
+                request.replicaId(),
+                "It is not known yet whether the guest has its new devices, and the VM has no second copy until then. Belay retries, and restarting the VM also adds them.",
+                replica ->
+                        new DevicePlugger(
+                                        context.settings(),
+                                        replica,
+                                        context.packetFilter(),
+                                        context.tapNames())
+                                .plug(request));
+    }
+
+    private interface HardwareChange<T> {
+        T apply(Replica replica) throws IOException;
+    }
+
+    private <T> CompletionStage<T> changeHardware(
+            String verb, ReplicaId replicaId, String problemIfFailed, HardwareChange<T> change) {
+        // A backup's snapshot is attached to QEMU block nodes that a resize replaces.
         if (!context.vmsInBackupOrResize().add(replicaId.vm())) {
             return CompletableFuture.failedFuture(
                     new HypervisorException("A backup or resize is in progress.", false));
         }
         return context.workQueue()
-                .submitVoid(
-                        "resize the disks of " + replicaId,
+                .submit(
+                        verb + " " + replicaId,
                         replicaId.vm(),
                         () -> {
                             if (!context.siteSessions().endAndAwait(replicaId.vm())) {
@@ -224,13 +259,12 @@ final class QemuReplicas implements Replicas {
                                                             "The VM is not active on this server, or is running in lockstep.",
                                                             false));
                             try {
-                                new DiskResize(context.settings(), replica).growTo(disks);
+                                var result = change.apply(replica);
                                 replica.setResizeFailure(Optional.empty());
+                                return result;
                             } catch (IOException | RuntimeException e) {
                                 replica.setResizeFailure(
-                                        Optional.of(
-                                                "A disk could not be resized, and has no mirror until the resize succeeds. Belay retries, and restarting the VM also resizes the disk. Cause: "
-                                                        + e.getMessage()));
+                                        Optional.of(problemIfFailed + " Cause: " + e.getMessage()));
                                 throw e;
                             }
                         })

@@ -44,6 +44,11 @@ record ReplicaProcesses(
         environment.add(
                 ChangeMap.environmentVariable(
                         ChangeTracker.mapsWrittenBy(role, settings, replica.spec())));
+        if (role == Role.STORAGE && replica.spec().isMirrored()) {
+            environment.add(
+                    "BELAY_ADDED_CHANGE_MAPS="
+                            + Files.write(replica.files().addedChangeMaps(), new byte[0]));
+        }
         launchWatched(
                 role,
                 () ->

@@ -49,7 +49,8 @@ public final class DeviceReader {
         if (deviceFields.has("slot")) {
             slots.put(
                     devicePath,
-                    deviceFields.number("slot", 0, bus.slotCount() - 1, Optional.empty()));
+                    deviceFields.number(
+                            "slot", 0, bus.slotCountWithBridge() - 1, Optional.empty()));
         }
     }
 

@@ -56,7 +56,10 @@ final class HardwareReader {
                 vmFields.flag("tpm"),
                 readUuid(vmFields, "generationId"),
                 timeZone,
-                readCpuFlags(vmFields, modelAndFlags.stream().skip(1).toList()));
+                readCpuFlags(vmFields, modelAndFlags.stream().skip(1).toList()),
+                vmFields.flag("hotplug"),
+                Optional.of(vmFields.number("maxCpus", 1, SpecReader.MAX_CPUS, Optional.of(1)))
+                        .filter(_ -> vmFields.has("maxCpus")));
     }
 
     /**

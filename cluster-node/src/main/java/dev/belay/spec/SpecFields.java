@@ -44,7 +44,7 @@ public final class SpecFields {
      */
     public static final List<String> STATUS_FIELDS =
             List.of(
-                    "name desired state protection primary secondary movingTo progress transfer turn lockstep epoch explanation trouble current address failovers failures deleting diskCopies spec pending declined healthState standbyOf warnings"
+                    "name desired state protection primary secondary movingTo progress transfer turn lockstep epoch explanation trouble current address failovers failures deleting diskCopies spec pending adding declined healthState standbyOf warnings"
                             .split(" "));
 
     private SpecFields() {}
@@ -85,7 +85,8 @@ public final class SpecFields {
         }
         fields.remove(List.of("slots", "bootOnce"));
         for (var device : Slots.devices(spec)) {
-            if (spec.slots().containsKey(device.key())) {
+            // Reading the file moves the firmware's disks to the end, which changes default slots.
+            if (spec.slots().containsKey(device.key()) || Slots.followsFirmwareDisk(spec, device)) {
                 ((ObjectNode) fields.path(device.listName()).path(device.index()))
                         .put("slot", device.slotIn(spec));
             }

@@ -20,6 +20,7 @@
  *   cpus: number, memoryMiB: number, priority: number, firmware: string, cpu?: string, screen: ?boolean, guestAgent: boolean, address: ?string,
  *   description?: string, tags?: string[], after?: string[], placement: {apart?: string},
  *   healthCheck?: {type: string, port?: number, address?: string, restart: boolean}, healthState?: string, lockstep: ?{perSecond: number, pauseMillis: number}, pending?: Change[],
+ *   maxCpus?: number, hotplug?: boolean, adding?: {changes: Change[], waitsWhile: ?string, failure: ?string},
  *   disks: Disk[], diskCopies?: ?DiskCopies, nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
  * @typedef {{name: string, medium: boolean, bytes: number, lacking: {server: string, why: string}[], vms: string[]}} Image
  * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string,

@@ -1,7 +1,7 @@
 // A VM's page.
 import { activityLog } from './activity-log.js';
 import { backups, deleteButton } from './backups.js';
-import { change, pendingChanges, pendingMark } from './change.js';
+import { addedDevices, change, pendingChanges, pendingMark } from './change.js';
 import { devices } from './devices.js';
 import { explain } from './explain.js';
 import { headline } from './headline.js';
@@ -50,7 +50,7 @@ export function view(/** @type {VmPage} */ page) {
     ${headline(tone, sign, `${name} is ${word}`, vm.state === 'Stopped' ? vm.explanation.replace(/ (Start it with|For its age): .*/, '') : explain(vm.explanation))}
     ${line.standby ? html`<div class="actions">${me.role === 'ADMIN' ? deleteStandby(name) : nothing}</div>` : actionBar(vm, overview, me, { edit: html`${change(vm)} ${healthCheck(vm)}`, remove })}
     ${replication ? items([replicationItem(replication, me)], '') : nothing}
-    ${pendingChanges(vm, me)}
+    ${addedDevices(vm)}${pendingChanges(vm, me)}
     <nav class="tabs" aria-label="Pages of this VM">${TABS.map(([id, label]) => html`
       <a href="#/vm/${name}/${id}" aria-current=${id === shown ? 'page' : nothing}>${label}</a>`)}</nav>
     ${content(page, line)}`;

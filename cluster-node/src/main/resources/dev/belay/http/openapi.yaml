@@ -2876,6 +2876,8 @@ components:
         rng: {type: boolean, description: 'Add a virtio random number device. Default: true for a new VM, otherwise unchanged'}
         tpm: {type: boolean, description: 'Add a TPM 2.0. Default: true for a new Windows VM with UEFI, otherwise unchanged'}
         generationId: {type: string, description: 'auto, none or a UUID. A new VM always gets a new value. Default: auto for a new Windows VM, otherwise unchanged'}
+        hotplug: {type: boolean, description: 'Lets a UEFI VM take new disks and NICs while it runs. BIOS VMs always can. Default: true for a new UEFI VM, otherwise unchanged'}
+        maxCpus: {type: integer, format: int32, minimum: 1, maximum: 64, description: 'Up to how many CPUs can be added while the VM runs. Default: none can'}
         description: {type: string, maxLength: 1000, description: One line about the VM}
         tags: {type: array, items: {type: string}, maxItems: 16}
         after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
@@ -2901,7 +2903,7 @@ components:
         bus: {type: string, enum: [virtio, sata, flash, tpm, VIRTIO, SATA, FLASH, TPM], description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
         fastPath: {type: boolean, description: Off by default. QEMU opens the local file directly. Not available at level system}
         preallocate: {type: boolean, description: 'Off by default. Reserve the full size of a mirrored disk on both servers. On a shared or local disk, ignore TRIM'}
-        slot: {type: integer, format: int32, minimum: 0, maximum: 15, description: 'The VirtIO slot, or the SATA port (0 to 5). Default: unchanged, or a free one for a new device'}
+        slot: {type: integer, format: int32, minimum: 0, maximum: 31, description: 'The VirtIO slot (from 16 on the bridge of a UEFI VM), or the SATA port (0 to 5). Default: unchanged, or a free one for a new device'}
     Delivery:
       type: object
       required: [way, fault, said]
@@ -3479,7 +3481,7 @@ components:
       properties:
         bridge: {type: string, description: A network bridge on the server}
         mac: {type: string, description: 'Default: unchanged, or derived from the VM name for a new NIC'}
-        slot: {type: integer, format: int32, minimum: 0, maximum: 3, description: 'The NIC slot. Default: unchanged, or a free one for a new device'}
+        slot: {type: integer, format: int32, minimum: 0, maximum: 7, description: 'The NIC slot (from 4 on the bridge of a UEFI VM). Default: unchanged, or a free one for a new device'}
         address: {type: string, description: For display only. It is not configured in the guest}
         model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
         vhost: {type: boolean, description: Off by default. Use vhost-net for a virtio NIC. Not available at level system}
@@ -3509,6 +3511,8 @@ components:
               sizeMiB: {$ref: '#/components/schemas/Size'}
               add: {type: boolean, description: Add an empty mirrored disk with this name. Defaults to false}
         guestAgent: {type: boolean}
+        hotplug: {type: boolean}
+        maxCpus: {type: integer, format: int32, minimum: 0, maximum: 64, description: 0 removes it}
         healthCheck: {$ref: '#/components/schemas/HealthCheck'}
         removeHealthCheck: {type: boolean}
         nics:
@@ -3596,6 +3600,8 @@ components:
         tpm: {type: boolean, description: Present only if the VM has a TPM}
         generationId: {type: string, description: Changes when the VM is restored. Absent if the VM has none}
         cpuFlags: {type: array, items: {type: string}, description: Absent if the VM has none}
+        hotplug: {type: boolean, description: Present only if the VM has this setting}
+        maxCpus: {type: integer, format: int32, description: Absent if the VM has none}
         bootOrder: {type: array, items: {type: string}, description: 'Absent if the VM boots from its first disk, then from its CD drives'}
         healthCheck: {$ref: '#/components/schemas/HealthCheck'}
         description: {type: string, maxLength: 1000, description: One line about the VM}
@@ -3618,6 +3624,15 @@ components:
         nics: {type: array, items: {$ref: '#/components/schemas/Nic'}}
         warnings: {type: array, items: {type: string}, description: 'Problems and side effects of the request, such as an address conflict or an aborted snapshot. Always empty in the response to a GET'}
         pending: {type: array, items: {$ref: '#/components/schemas/FieldChange'}, description: 'Present only if changes wait for the next start. The other fields already include them, and from has the running value'}
+        adding: {$ref: '#/components/schemas/AddedDevices'}
+    AddedDevices:
+      type: object
+      description: Present while a running VM is getting new disks, NICs or CPUs, and after that has failed
+      required: [changes, waitsWhile, failure]
+      properties:
+        changes: {type: array, items: {$ref: '#/components/schemas/FieldChange'}, description: What the guest is about to get. The VM's other fields already include it}
+        waitsWhile: {type: string, nullable: true, description: 'Why that has not begun, such as a running sync'}
+        failure: {type: string, nullable: true, description: Why the last attempt left devices pending}
     CloudInit:
       type: object
       nullable: true

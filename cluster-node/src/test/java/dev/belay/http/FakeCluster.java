@@ -402,7 +402,12 @@ public final class FakeCluster
         }
         if (storesAuditRecords
                 && VmStateMachine.decide(
-                                state(vm), new VmDecisionContext(now, "gamma", view()), request)
+                                state(vm),
+                                new VmDecisionContext(now, "gamma", view())
+                                        .pluggingDevices(
+                                                ClusterFeature.HOTPLUG.isAvailableAt(
+                                                        clusterVersion)),
+                                request)
                         instanceof Accepted<?, ?>(var events, _)
                 && !events.isEmpty()) {
             feed.append("vm|" + vm, audit);
@@ -472,7 +477,11 @@ public final class FakeCluster
         now = now.plusMillis(100);
         var decision =
                 VmStateMachine.decide(
-                        state(vm), new VmDecisionContext(now, "gamma", view()), input);
+                        state(vm),
+                        new VmDecisionContext(now, "gamma", view())
+                                .pluggingDevices(
+                                        ClusterFeature.HOTPLUG.isAvailableAt(clusterVersion)),
+                        input);
         return switch (decision) {
             case Ignored<?, ?> _ -> new Reply.Done<>(state(vm));
             case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
@@ -533,6 +542,7 @@ public final class FakeCluster
                     VmAction.SetIsos _,
                     VmAction.ReconnectNics _,
                     VmAction.GrowDisks _,
+                    VmAction.PlugDevices _,
                     VmAction.CheckDiskJob _,
                     VmAction.Release _,
                     VmAction.CheckIncarnation _,

@@ -88,7 +88,13 @@ class HttpApiTest {
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
                 .filter(name ->
-                        !List.of("spec", "pending", "declined", "healthState", "standbyOf")
+                        !List.of(
+                                        "spec",
+                                        "pending",
+                                        "adding",
+                                        "declined",
+                                        "healthState",
+                                        "standbyOf")
                                 .contains(name))
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))

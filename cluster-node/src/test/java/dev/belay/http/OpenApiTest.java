@@ -255,7 +255,13 @@ class OpenApiTest {
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
                         .filter(component ->
-                                !List.of("spec", "pending", "declined", "healthState", "standbyOf")
+                                !List.of(
+                                                "spec",
+                                                "pending",
+                                                "adding",
+                                                "declined",
+                                                "healthState",
+                                                "standbyOf")
                                         .contains(WireNames.of(component)))
                         .toList();
 
@@ -268,7 +274,7 @@ class OpenApiTest {
         // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck pending declined healthState standbyOf"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder healthCheck hotplug maxCpus pending adding declined healthState standbyOf"
                                 .split(" ")));
         assertThat(propertyNames("VM")).containsExactlyInAnyOrderElementsOf(fieldNames);
         for (var component : statusComponents) {

@@ -8,6 +8,7 @@ import dev.belay.decision.DiskJob;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.SharedDiskReport;
 import dev.belay.decision.StartReport;
+import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
@@ -324,6 +325,11 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
             ReplicaId replicaId, boolean repair, Optional<ComparisonRequest> request) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
+    }
+
+    @Override
+    public CompletionStage<VmInput.DevicesPlugged> plugDevices(VmAction.PlugDevices request) {
+        return CompletableFuture.failedFuture(new UnsupportedOperationException());
     }
 
     @Override

@@ -56,6 +56,9 @@ public enum ClusterFeature {
     /** VMs are replicated to standbys in another cluster. */
     SITES(5),
 
+    /** Disks, NICs and CPUs are added to running VMs. */
+    HOTPLUG(5),
+
     /** Servers report their RAID arrays, ZFS pools, power supplies, fans and bonds. */
     REDUNDANT_COMPONENTS(5);
 

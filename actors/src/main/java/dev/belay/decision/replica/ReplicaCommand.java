@@ -86,6 +86,9 @@ public sealed interface ReplicaCommand {
         }
     }
 
+    /** Adds devices. The entity then receives {@code DevicesPlugged}. */
+    record PlugDevices(VmAction.PlugDevices request) implements ReplicaCommand {}
+
     /** Grows the disks. On success, the entity receives {@code DisksGrown}. */
     record GrowDisks(ReplicaId replicaId, List<DiskSpec> disks) implements ReplicaCommand {
         public GrowDisks {

@@ -207,15 +207,9 @@ public final class ReplicaStateMachine {
                             replicaId,
                             running -> ReplicaDiskBorrowing.borrowDisks(state, running, mirror));
             case VmAction.GrowDisks(_, var disks) ->
-                    ifRunning(
-                            state,
-                            replicaId,
-                            running ->
-                                    running.role() instanceof ReplicaState.Alone
-                                            ? Transition.of(
-                                                    state,
-                                                    new ReplicaCommand.GrowDisks(replicaId, disks))
-                                            : Transition.of(state));
+                    ifAlone(state, replicaId, new ReplicaCommand.GrowDisks(replicaId, disks));
+            case VmAction.PlugDevices request ->
+                    ifAlone(state, replicaId, new ReplicaCommand.PlugDevices(request));
             case VmAction.SetIsos(_, var drives) ->
                     ifRunning(
                             state,
@@ -661,5 +655,17 @@ public final class ReplicaStateMachine {
                 replicaId,
                 state.withPhase(new Terminated(replicaId, report)),
                 new NotifyEntity(report));
+    }
+
+    /** Hardware changes only while the VM has one copy (safety rule 30). */
+    private static Transition<ReplicaState, ReplicaCommand> ifAlone(
+            ReplicaState state, ReplicaId replicaId, ReplicaCommand command) {
+        return ifRunning(
+                state,
+                replicaId,
+                running ->
+                        running.role() instanceof ReplicaState.Alone
+                                ? Transition.of(state, command)
+                                : Transition.of(state));
     }
 }

@@ -27,7 +27,7 @@ public final class TransferSources {
                                             vm.spec(),
                                             vm.diskHistory()));
                     case VmState.Present _
-                            when vm.isResizingDisks() && !(state instanceof VmState.Stopped) ->
+                            when vm.isChangingHardware() && !(state instanceof VmState.Stopped) ->
                             List.of();
                     case VmState.Syncing s
                             when vm.diskLender().isEmpty()

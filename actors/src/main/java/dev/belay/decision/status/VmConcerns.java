@@ -203,7 +203,7 @@ final class VmConcerns {
             case Running _
                     when vm.needsSecondServer() && vm.pairingAttempts().refusals().isEmpty() ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
-            case Running _, Lockstep _ when vm.isResizingDisks() && vm.problem().isEmpty() ->
+            case Running _, Lockstep _ when vm.isChangingHardware() && vm.problem().isEmpty() ->
                     Urgency.NONE;
             case Running _, Lockstep _ -> Urgency.SOON;
         };

@@ -19,6 +19,8 @@ import java.util.stream.Stream;
  * @param generationId an ID that changes to notify Windows that its disks were rolled back
  * @param timeZone the zone of a Windows guest's hardware clock; if empty, the server's zone applies
  * @param cpuFlags see {@link CpuFlags}. A request may include {@link #AUTO}
+ * @param hotplug whether a UEFI machine has the PCI bridge into which devices can be plugged
+ * @param maxCpus how many CPUs the guest can get while it runs. A request never inherits it
  */
 @RecordBuilder
 public record Hardware(
@@ -28,7 +30,9 @@ public record Hardware(
         Optional<Boolean> tpm,
         Optional<String> generationId,
         Optional<String> timeZone,
-        @Since(4) Optional<List<String>> cpuFlags)
+        @Since(4) Optional<List<String>> cpuFlags,
+        @Since(5) Optional<Boolean> hotplug,
+        @Since(5) Optional<Integer> maxCpus)
         implements HardwareBuilder.With {
     public static final String AUTO = "auto";
     public static final String NONE = "none";
@@ -36,6 +40,8 @@ public record Hardware(
     /** Hardware with no value set, as in VMs that were created by Belay 0.2.0 or earlier. */
     public static final Hardware UNSPECIFIED =
             new Hardware(
+                    Optional.empty(),
+                    Optional.empty(),
                     Optional.empty(),
                     Optional.empty(),
                     Optional.empty(),
@@ -56,6 +62,10 @@ public record Hardware(
 
     public boolean hasRng() {
         return rng.orElse(false);
+    }
+
+    public boolean hasHotplug() {
+        return hotplug.orElse(false);
     }
 
     public boolean hasTpm() {
@@ -86,7 +96,9 @@ public record Hardware(
                                 base.generationId.or(generated::generationId),
                                 base.generationId),
                         timeZone,
-                        cpuFlags)
+                        cpuFlags,
+                        hotplug.or(base::hotplug).filter(enabled -> enabled),
+                        maxCpus)
                 .withCpuFlagsAndDependencies(resolveFlags(base, generated));
     }
 
@@ -112,7 +124,9 @@ public record Hardware(
                 Optional.of(hasTpm()),
                 generationId.or(() -> Optional.of(NONE)),
                 timeZone,
-                Optional.of(cpuFlagsOrEmpty()));
+                Optional.of(cpuFlagsOrEmpty()),
+                hotplug,
+                maxCpus);
     }
 
     private static Optional<String> resolveValue(

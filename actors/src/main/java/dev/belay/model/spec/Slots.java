@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import java.util.HashMap;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -29,6 +30,11 @@ public final class Slots {
         public int slotCount() {
             return slotCount;
         }
+
+        /** Counts the slots on a UEFI machine's bridge too, which follow the others. */
+        public int slotCountWithBridge() {
+            return this == SATA ? slotCount : 2 * slotCount;
+        }
     }
 
     /**
@@ -48,6 +54,10 @@ public final class Slots {
 
         public int slotIn(VmSpec spec) {
             return spec.slots().getOrDefault(key(), defaultSlot);
+        }
+
+        public boolean isOnBridgeIn(VmSpec spec) {
+            return slotIn(spec) >= bus.slotCount();
         }
 
         public boolean isSameAs(Device other) {
@@ -91,6 +101,40 @@ public final class Slots {
     public static List<Device> devices(VmSpec spec) {
         var nics = IntStream.range(0, spec.nics().size()).mapToObj(i -> nic(spec, i));
         return Stream.concat(Stream.concat(disks(spec), cdroms(spec)), nics).toList();
+    }
+
+    /** Returns whether the VM has the PCI bridge. A UEFI machine takes new devices only there. */
+    public static boolean hasBridge(VmSpec spec) {
+        return spec.firmware() != Firmware.BIOS
+                && spec.adopted().isEmpty()
+                && (spec.hardware().hasHotplug()
+                        || devices(spec).stream().anyMatch(device -> device.isOnBridgeIn(spec)));
+    }
+
+    public static boolean isTaken(VmSpec spec, Bus bus, int slot) {
+        return devices(spec).stream()
+                .anyMatch(device -> device.bus() == bus && device.slotIn(spec) == slot);
+    }
+
+    /** Only a disk that was added to a running VM does. */
+    public static boolean followsFirmwareDisk(VmSpec spec, Device device) {
+        return device.listName().equals("disks")
+                && spec.disks().stream()
+                        .limit(device.index())
+                        .anyMatch(DiskSpec::isFirmwareStorage);
+    }
+
+    /** Returns {@code spec} with each device in the slot that it has in {@code source}. */
+    public static VmSpec withSlotsOf(VmSpec source, VmSpec spec) {
+        var slots = new HashMap<String, Integer>();
+        var sourceDevices = devices(source);
+        for (var device : devices(spec)) {
+            sourceDevices.stream()
+                    .filter(device::isSameAs)
+                    .forEach(same -> slots.put(device.key(), same.slotIn(source)));
+            slots.remove(device.key(), device.defaultSlot());
+        }
+        return spec.withSlots(slots);
     }
 
     private static int countSataDisksBefore(VmSpec spec, int endIndex) {

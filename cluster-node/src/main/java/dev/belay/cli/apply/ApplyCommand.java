@@ -2,6 +2,7 @@ package dev.belay.cli.apply;
 
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.AddedDevices;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
@@ -21,7 +22,7 @@ import picocli.CommandLine.Option;
         name = "apply",
         description = {
             "Create or change VMs, backup jobs, backup targets and replications so that they match files, and print the differences.",
-            "All files are checked first; one error changes nothing. No VM is restarted: hardware changes are pending until its next start."
+            "All files are checked first; one error changes nothing. No VM is restarted: hardware changes that it cannot take while it runs are pending until its next start."
         },
         footer = {
             "",
@@ -162,6 +163,9 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
                                     session.report(
                                             "WARNING: %s: %s"
                                                     .formatted(step.name(), warning.asText())));
+                } else if (step.action() == Step.Action.CHANGE
+                        && step.kind() == Definition.Kind.VM) {
+                    var _ = AddedDevices.await(session, response);
                 }
             } catch (CliException e) {
                 throw new CliException(

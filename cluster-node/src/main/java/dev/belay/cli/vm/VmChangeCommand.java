@@ -22,7 +22,7 @@ import picocli.CommandLine.Spec;
         aliases = "edit",
         description = {
             "Change a VM's settings, or replace its whole specification.",
-            "With only a name, opens the specification in $EDITOR. ISOs, the sizes of mirrored disks, and a NIC's bridge and VLAN change while the VM runs. Other hardware changes are pending until you reboot or start it. Mirrored disks keep their data. If you remove one, its files are kept."
+            "With only a name, opens the specification in $EDITOR. ISOs, the sizes of mirrored disks, and a NIC's bridge and VLAN change while the VM runs. It also takes new empty disks, NICs, and CPUs up to maxCpus. Other hardware changes are pending until you reboot or start it. Mirrored disks keep their data. If you remove one, its files are kept."
         })
 final class VmChangeCommand extends VmSubcommand {
 
@@ -48,6 +48,20 @@ final class VmChangeCommand extends VmSubcommand {
 
     @Option(names = "--cpus", paramLabel = "<number>", description = "Number of CPUs")
     private Optional<Integer> cpus = Optional.empty();
+
+    @Option(
+            names = "--max-cpus",
+            paramLabel = "<number>",
+            description =
+                    "Up to how many CPUs can be added while the VM runs, after its next start. 0 removes it")
+    private Optional<Integer> maxCpus = Optional.empty();
+
+    @Option(
+            names = "--hotplug",
+            negatable = true,
+            description =
+                    "Let a UEFI VM take new disks and NICs while it runs, after its next start")
+    private Optional<Boolean> hotplug = Optional.empty();
 
     @Option(
             names = "--priority",
@@ -190,6 +204,8 @@ final class VmChangeCommand extends VmSubcommand {
         var fields = ApiClient.MAPPER.createObjectNode();
         memory.ifPresent(value -> fields.put("memoryMiB", value));
         cpus.ifPresent(value -> fields.put("cpus", value));
+        maxCpus.ifPresent(value -> fields.put("maxCpus", value));
+        hotplug.ifPresent(isOn -> fields.put("hotplug", isOn));
         priority.ifPresent(value -> fields.put("priority", value));
         description.ifPresent(text -> fields.put("description", text));
         antiAffinityGroup.ifPresent(text -> fields.put("apart", text));

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.VmStatus;
+import dev.belay.cli.common.AddedDevices;
 import dev.belay.cli.common.ChangeList;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
@@ -49,6 +50,8 @@ final class VmOutput {
         if (vm.has("pending")) {
             vm.put("pending", pendingChanges(vm));
         }
+        vm.remove("adding");
+        AddedDevices.describe(originalVm).ifPresent(text -> vm.put("adding", text));
         if (vm.path("diskCopies").isObject()) {
             vm.put("diskCopies", describeCopies(vm.path("diskCopies")));
             describeIncidents(originalVm.path("diskCopies"))
@@ -138,8 +141,9 @@ final class VmOutput {
     }
 
     /** Prints a VM's status after a change, and what waits for its next start. */
-    static void printChanged(Session session, Response response) {
-        session.reportWarnings(response.body());
+    static void printChanged(Session session, Response accepted) throws InterruptedException {
+        session.reportWarnings(accepted.body());
+        var response = AddedDevices.await(session, accepted);
         printStatus(session, response);
         if (response.body().has("pending")) {
             session.report(

@@ -7,6 +7,7 @@ import dev.belay.decision.task.SavedActivity;
 import dev.belay.decision.task.SavedActivity.Goal;
 import dev.belay.decision.task.SavedActivity.UnfinishedActivity;
 import dev.belay.decision.task.TaskState;
+import dev.belay.decision.vm.lifecycle.Hotplugs;
 import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -159,7 +160,12 @@ final class VmActivities {
             // A revert is a task, and has that task's entry.
             default -> describeOwnDecision(commit, before);
         }
-        if (!requestType.equals("Change") && commit.has(VmEvent.ChangeDeferred.class)) {
+        var hotplugEnd = commit.find(VmEvent.HotplugEnded.class);
+        if (hotplugEnd.isPresent()) {
+            describeHotplug(commit, before.vm(), hotplugEnd.get().failure());
+        } else if (!requestType.equals("Change")
+                && commit.has(VmEvent.ChangeDeferred.class)
+                && !commit.has(VmEvent.HotplugBegan.class)) {
             var changes =
                     FieldChange.describe(
                             FieldChange.between(before.spec(), before.vm().requestedSpec()));
@@ -177,11 +183,26 @@ final class VmActivities {
         }
     }
 
+    private void describeHotplug(Commit commit, Vm before, String failure) {
+        var changes =
+                FieldChange.between(
+                        before.hotplug().before().orElseThrow().limit(before.spec()),
+                        before.spec());
+        entries.put(
+                activity(
+                                commit,
+                                "Add devices to %s: %s"
+                                        .formatted(
+                                                commit.entityName(), FieldChange.describe(changes)))
+                        .withResult(
+                                failure.isEmpty() ? TaskState.DONE : TaskState.FAILED, failure));
+    }
+
     private void describeChange(Commit commit, Vm before, Vm after) {
         var name = commit.entityName();
         var changes = FieldChange.between(before.requestedSpec(), after.requestedSpec());
         var pendingFields =
-                FieldChange.between(after.spec(), after.requestedSpec()).stream()
+                FieldChange.between(Hotplugs.plannedSpec(after), after.requestedSpec()).stream()
                         .map(FieldChange::field)
                         .toList();
         var waiting =

@@ -3,6 +3,7 @@ package dev.belay.feature.status;
 import dev.belay.decision.Failover;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.vm.lifecycle.Hotplugs;
 import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -101,7 +102,7 @@ public record OverviewView(
                     spec.cpus(),
                     spec.memoryMiB(),
                     spec.guestAgent(),
-                    state.vm().pendingChange().isPresent(),
+                    !Hotplugs.plannedSpec(state.vm()).equals(state.vm().requestedSpec()),
                     state.vm().isStandby());
         }
     }

@@ -77,6 +77,23 @@ record DiskPreflight(VmCreationHandler creationHandler) {
         }
     }
 
+    /** Checks that the new disks fit on each responding server with an up-to-date copy. */
+    void checkAddition(Vm vm, VmSpec spec) {
+        creationHandler
+                .queries()
+                .checkEligibility(spec)
+                .forEach((server, report) -> {
+                    if (vm.upToDateServers().contains(server)
+                            && !report.equals(VmQueries.NO_RESPONSE)
+                            && !report.problems().isEmpty()) {
+                        throw conflict(
+                                "Cannot add the disk on %s. %s"
+                                        .formatted(server, String.join(" ", report.problems())),
+                                "Fix that, or choose a smaller size.");
+                    }
+                });
+    }
+
     /**
      * Checks that the restored disks fit alongside the old disks, and that some server can start
      * the reverted VM.

@@ -3,12 +3,17 @@ package dev.belay.feature.vm;
 import static java.util.stream.Collectors.toSet;
 
 import dev.belay.admin.ClusterReader;
+import dev.belay.cluster.version.ClusterFeature;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.lifecycle.ChangeSplitter;
 import dev.belay.decision.vm.placement.CommonCpuFlags;
 import dev.belay.decision.vm.placement.DeviceIdentity;
+import dev.belay.decision.vm.placement.PluggableLayout;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.NicAddresses;
 import dev.belay.model.VmName;
@@ -18,6 +23,7 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.GuestOs;
 import dev.belay.model.spec.Hardware;
 import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecReader;
 import java.util.List;
@@ -42,6 +48,7 @@ record HardwareResolver(ClusterReader reader) {
                 automaticValues
                         .withRng(Optional.of(true))
                         .withTpm(Optional.of(needsTpm))
+                        .withHotplug(Optional.of(wouldGetBridge(spec)))
                         .withGenerationId(automaticValues.generationId().filter(_ -> isWindows));
         // A generation ID in the request comes from a backup or another VM. It must not be reused,
         // so a new ID is generated.
@@ -63,19 +70,44 @@ record HardwareResolver(ClusterReader reader) {
         return BootOrder.withoutDetachedDevices(spec)
                 .withHardware(
                         spec.hardware()
+                                .withHotplug(
+                                        spec.hardware()
+                                                .hotplug()
+                                                .or(() ->
+                                                        Optional.of(false)
+                                                                .filter(_ -> wouldGetBridge(spec))))
                                 .withCpuFlagsAndDependencies(commonCpuFlags(spec).restorableFlags())
                                 .toExplicitRequest());
     }
 
-    VmSpec forChange(VmSpec desiredSpec, VmSpec currentSpec) {
-        return applyAndValidate(
-                desiredSpec,
-                desiredSpec
-                        .hardware()
-                        .resolve(
-                                currentSpec.hardware(),
-                                generateAutomaticValues(desiredSpec, currentSpec.hardware())),
-                currentSpec);
+    private boolean wouldGetBridge(VmSpec spec) {
+        return spec.firmware() != Firmware.BIOS
+                && spec.adopted().isEmpty()
+                && reader.supports(ClusterFeature.HOTPLUG);
+    }
+
+    /** Returns whether the VM would get new devices without a restart. */
+    boolean canPlugInto(VmState.Present state) {
+        return !ChangeSplitter.isOff(state)
+                && state.spec().adopted().isEmpty()
+                && reader.supports(ClusterFeature.HOTPLUG);
+    }
+
+    VmSpec forChange(VmSpec desiredSpec, VmState.Present state) {
+        var currentSpec = state.vm().requestedSpec();
+        var resolved =
+                applyAndValidate(
+                        desiredSpec,
+                        desiredSpec
+                                .hardware()
+                                .resolve(
+                                        currentSpec.hardware(),
+                                        generateAutomaticValues(
+                                                desiredSpec, currentSpec.hardware())),
+                        currentSpec);
+        return canPlugInto(state)
+                ? PluggableLayout.arrange(resolved, desiredSpec, currentSpec, state.spec())
+                : PluggableLayout.keepOrder(resolved, currentSpec);
     }
 
     /** Fills in device identities such as MAC addresses, preserving those of existing devices. */
@@ -99,6 +131,13 @@ record HardwareResolver(ClusterReader reader) {
     }
 
     private VmSpec applyAndValidate(VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
+        if (!reader.supports(ClusterFeature.HOTPLUG) && Slots.hasBridge(desiredSpec)) {
+            // The last release would give such a slot the address of another device.
+            throw ProblemException.conflict(
+                    "hotplug and the slots on its bridge need a newer cluster version."
+                            + VmResource.NOTHING_CHANGED,
+                    "Finish the update first: belay update --finish");
+        }
         return requireValidDevices(
                 DeviceIdentity.resolve(
                         desiredSpec.withResolvedHardware(hardware),

@@ -112,7 +112,7 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                             .resolve(
                                     VmChangeHandler.parseRequest(step.spec.get()).applyTo(current),
                                     Optional.of(current));
-            var spec = new HardwareResolver(handler.reader()).forChange(requested, current);
+            var spec = new HardwareResolver(handler.reader()).forChange(requested, existing);
             if (!spec.startAfter().equals(current.startAfter())) {
                 planned.rejectCircularStartOrder(spec, List.of());
             }

@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.decision.vm.placement.PluggableLayout;
 import dev.belay.http.Json;
 import dev.belay.input.FieldReader;
 import dev.belay.model.WireName;
@@ -49,12 +50,14 @@ final class SpecDifferences {
      * Fills in omitted settings with the values that were chosen when the existing VM was created.
      */
     private static VmSpec fillDefaults(VmSpec requested, VmSpec existing) {
-        var resolved =
+        var withHardware =
                 requested.withResolvedHardware(
                         requested.hardware().resolve(existing.hardware(), existing.hardware()));
+        var resolved =
+                PluggableLayout.keepOrder(
+                        HardwareResolver.withDeviceIdentitiesOf(withHardware, existing), existing);
         var existingDisks = existing.disks();
-        return HardwareResolver.withDeviceIdentitiesOf(resolved, existing)
-                .withScreen(resolved.screen().or(existing::screen))
+        return resolved.withScreen(resolved.screen().or(existing::screen))
                 .withDefaultVapicOf(existing)
                 .withDefaultNetworkRefresh(existing.cloudNetwork().refreshNetwork())
                 .withDisks(

@@ -31,6 +31,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 /**
  * A partial update of a VM's specification. Omitted fields keep their values.
  *
+ * @param maxCpus 0 removes the setting
  * @param diskSizesMiB the new sizes in MiB, by disk name
  * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
  *     missing
@@ -39,6 +40,8 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
  */
 record SpecPatch(
         Optional<Integer> cpus,
+        Optional<Integer> maxCpus,
+        Optional<Boolean> hotplug,
         Optional<Integer> memoryMiB,
         Optional<Integer> priority,
         Map<String, Integer> diskSizesMiB,
@@ -57,7 +60,7 @@ record SpecPatch(
     static SpecPatch read(HttpEntity.Strict body) {
         return RequestBody.read(
                 body,
-                "cpus, memoryMiB, priority, description, tags, after, apart, bootOrder, guestAgent, healthCheck, removeHealthCheck, disks (name and sizeMiB) or nics (number, bridge and vlan)",
+                "cpus, maxCpus, hotplug, memoryMiB, priority, description, tags, after, apart, bootOrder, guestAgent, healthCheck, removeHealthCheck, disks (name and sizeMiB) or nics (number, bridge and vlan)",
                 SpecPatch::read);
     }
 
@@ -75,6 +78,8 @@ record SpecPatch(
         }
         return new SpecPatch(
                 optionalNumber(fields, "cpus", 1, SpecReader.MAX_CPUS),
+                optionalNumber(fields, "maxCpus", 0, SpecReader.MAX_CPUS),
+                fields.flag("hotplug"),
                 Optional.of(
                                 fields.mebibytes(
                                         "memoryMiB",
@@ -178,7 +183,11 @@ record SpecPatch(
                         "VM '%s' already has a disk '%s'".formatted(spec.name(), name));
             }
             int position =
-                    (int) disks.stream().takeWhile(disk -> !disk.isFirmwareStorage()).count();
+                    disks.size()
+                            - (int)
+                                    disks.reversed().stream()
+                                            .takeWhile(DiskSpec::isFirmwareStorage)
+                                            .count();
             disks.add(
                     position,
                     new DiskSpec(name, DiskKind.MIRRORED, Optional.empty(), "raw", 0, false, bus));
@@ -234,6 +243,12 @@ record SpecPatch(
                 .withGuestAgent(guestAgent.orElse(spec.guestAgent()))
                 .withNics(connectedNics(spec))
                 .withCpus(cpus.orElse(spec.cpus()))
+                .withHardware(
+                        spec.hardware()
+                                .withHotplug(hotplug.or(spec.hardware()::hotplug))
+                                .withMaxCpus(
+                                        maxCpus.or(spec.hardware()::maxCpus)
+                                                .filter(max -> max > 0)))
                 .withMemoryMiB(memoryMiB.orElse(spec.memoryMiB()))
                 .withDisks(spec.disks().stream().map(this::withNewSize).toList())
                 .withPriority(priority.orElse(spec.priority()));

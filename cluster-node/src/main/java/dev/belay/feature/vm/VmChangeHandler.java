@@ -6,7 +6,9 @@ import dev.belay.decision.backup.BackupJobs;
 import dev.belay.decision.backup.JobGap;
 import dev.belay.decision.vm.lifecycle.ChangeSplitter;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
+import dev.belay.decision.vm.lifecycle.Hotplugs;
 import dev.belay.decision.vm.placement.DeviceIdentity;
+import dev.belay.decision.vm.placement.PluggableDevices;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -22,8 +24,10 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DeviceCounts;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.spec.ChangePreview;
@@ -149,9 +153,7 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
         rehearsal.run(state.name(), state, List.of(toRequest(state, validated.spec())));
         var changes = FieldChange.between(state.vm().requestedSpec(), validated.spec());
         var pendingFields =
-                FieldChange.between(
-                                ChangeSplitter.immediatePart(state, validated.spec()),
-                                validated.spec())
+                FieldChange.between(withoutRestart(state, validated.spec()), validated.spec())
                         .stream()
                         .map(FieldChange::field)
                         .toList();
@@ -193,7 +195,7 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
                 current,
                 creationHandler.reader().replacedDisks(state.name()),
                 creationHandler.reader().vmBeforeRevert(state.name()).isPresent());
-        var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
+        var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, state);
         if (!newSpec.startAfter().equals(current.startAfter())) {
             creationHandler.rejectCircularStartOrder(newSpec, List.of());
         }
@@ -201,7 +203,14 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
         var validated = validateIfNeeded(state.vm(), newSpec);
         var immediate = ChangeSplitter.immediatePart(state, validated.spec());
         requireNewIsosOnCurrentServer(state, immediate);
-        requireNewBridgesOnCurrentServers(state, immediate);
+        var plugged = withoutRestart(state, validated.spec());
+        requireNewBridgesOnCurrentServers(state, plugged);
+        if (plugged.disks().size() > Hotplugs.plannedSpec(state.vm()).disks().size()
+                && !ChangeSplitter.isOff(state)) {
+            new DiskPreflight(creationHandler)
+                    .checkAddition(state.vm(), withoutUnneededImages(state.vm(), plugged));
+        }
+        warnings.addAll(hotplugWarnings(state, immediate, validated.spec()));
         if (ReplicaIds.current(state).isPresent() && DiskGrowth.isGrowth(state.spec(), immediate)) {
             new DiskPreflight(creationHandler)
                     .checkResize(state.vm(), withoutUnneededImages(state.vm(), immediate));
@@ -216,6 +225,37 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
         restartWarning(state, validated.spec()).ifPresent(warnings::add);
         return ReplacedDisks.withReusedNameWarnings(
                 state.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
+    }
+
+    /** Returns the specification that the VM gets without a restart. */
+    private VmSpec withoutRestart(Present state, VmSpec requested) {
+        var immediate = ChangeSplitter.immediatePart(state, requested);
+        return new HardwareResolver(creationHandler.reader()).canPlugInto(state)
+                ? Hotplugs.afterChange(state.vm(), immediate, requested)
+                : immediate;
+    }
+
+    private List<String> hotplugWarnings(Present state, VmSpec immediate, VmSpec requested) {
+        var vm = state.vm();
+        if (!new HardwareResolver(creationHandler.reader()).canPlugInto(state)) {
+            return List.of();
+        }
+        var warnings = new ArrayList<>(PluggableDevices.explainOthers(vm, immediate, requested));
+        warnings.removeAll(PluggableDevices.explainOthers(vm, immediate, vm.requestedSpec()));
+        if (requested.hardware().hasHotplug()
+                && requested.firmware() == Firmware.BIOS
+                && !vm.requestedSpec().hardware().hasHotplug()) {
+            warnings.add(
+                    "hotplug has no effect with BIOS, because such a VM can always take new devices.");
+        }
+        var plugged = DeviceCounts.of(withoutRestart(state, requested));
+        if (!plugged.equals(DeviceCounts.of(immediate))
+                && !plugged.equals(DeviceCounts.of(Hotplugs.plannedSpec(vm)))
+                && ReplicaIds.secondary(state).isPresent()) {
+            warnings.add(
+                    "While devices are added, the VM keeps running, but is not protected until its second server has caught up.");
+        }
+        return warnings;
     }
 
     private Optional<String> restartWarning(Present state, VmSpec spec) {
@@ -248,7 +288,9 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
     private void requireNewBridgesOnCurrentServers(Present state, VmSpec spec) {
         var movedNics =
                 spec.nics().stream()
-                        .filter(nic -> state.spec().nics().stream().noneMatch(nic::hasConnectionOf))
+                        .filter(nic ->
+                                Hotplugs.plannedSpec(state.vm()).nics().stream()
+                                        .noneMatch(nic::hasConnectionOf))
                         .toList();
         if (movedNics.isEmpty() || ReplicaIds.current(state).isEmpty()) {
             return;
@@ -269,7 +311,7 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
             if (!problems.isEmpty()) {
                 throw new ProblemException(
                         Code.NO_ELIGIBLE_SERVER,
-                        "Cannot reconnect the NIC on server %s. %s%s"
+                        "Cannot connect the NIC on server %s. %s%s"
                                 .formatted(
                                         replica.server(),
                                         ReplyAwaiter.asSentence(String.join(" ", problems)),

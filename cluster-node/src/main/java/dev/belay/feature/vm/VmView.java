@@ -13,6 +13,7 @@ import dev.belay.decision.status.CopyConcerns;
 import dev.belay.decision.vm.explanation.SyncExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.decision.vm.lifecycle.Hotplugs;
 import dev.belay.decision.vm.lifecycle.PendingChanges;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.GuestChecks;
@@ -50,8 +51,8 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON contains every field, with null for absent values. Only an
- * empty {@code pending}, {@code declined}, {@code healthState} or {@code standbyOf} is omitted,
- * because older nodes reject them in a specification.
+ * empty {@code pending}, {@code adding}, {@code declined}, {@code healthState} or {@code standbyOf}
+ * is omitted, because older nodes reject them in a specification.
  *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
@@ -67,7 +68,8 @@ import java.util.Optional;
  * @param failures the number of consecutive failures
  * @param diskCopies empty if the VM has no mirrored disks
  * @param spec includes any pending change, so that sending it back changes nothing
- * @param pending how {@code spec} differs from the running hardware
+ * @param pending the parts of {@code spec} that wait for the next start
+ * @param adding the parts of {@code spec} that the guest gets without a restart
  * @param declined why the last copy of the guest's memory was given up
  * @param healthState empty unless the VM runs and the state of its health check is known
  * @param warnings any warnings about the client's request
@@ -97,6 +99,7 @@ public record VmView(
         @JsonUnwrapped @JsonSerialize(using = SpecFields.UnwrappingSerializer.class)
                 Optional<VmSpec> spec,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<FieldChange> pending,
+        @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<AddedDevicesView> adding,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> declined,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<GuestChecks.State> healthState,
         @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<String> standbyOf,
@@ -140,6 +143,7 @@ public record VmView(
             Optional<Boolean> isUpToDate) {
         var vm = state.vm();
         var spec = vm.spec();
+        var adding = AddedDevicesView.of(state, cluster);
         return new VmView(
                         spec.name(),
                         Optional.of(vm.desired()),
@@ -156,6 +160,7 @@ public record VmView(
                         lockstepStatistics,
                         vm.epoch().value(),
                         VmExplanation.of(state, cluster)
+                                + adding.map(AddedDevicesView::explain).orElse("")
                                 + PendingChanges.obstacle(vm)
                                         .map(
                                                 " Its pending changes cannot be applied. %s."
@@ -169,7 +174,8 @@ public record VmView(
                         vm.deleting(),
                         DiskCopiesView.of(state),
                         Optional.of(vm.requestedSpec()),
-                        FieldChange.between(spec, vm.requestedSpec()),
+                        FieldChange.between(Hotplugs.plannedSpec(vm), vm.requestedSpec()),
+                        adding,
                         SyncExplanation.declinedCopy(state),
                         GuestChecks.stateOf(state)
                                 .filter(known -> known != GuestChecks.State.UNKNOWN),
@@ -241,6 +247,7 @@ public record VmView(
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),

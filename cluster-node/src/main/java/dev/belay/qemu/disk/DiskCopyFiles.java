@@ -245,6 +245,27 @@ public final class DiskCopyFiles {
     }
 
     /**
+     * Prepares the file of a disk that a running VM gets.
+     *
+     * @return false if the file was there already, and may hold data
+     */
+    public boolean createAddedDisk(VmName vm, DiskSpec disk) throws IOException {
+        boolean isNew =
+                Files.notExists(paths.diskFile(vm, disk))
+                        || markers.unusedDisks(vm).contains(disk.name());
+        creator.createAddedDisks(vm, List.of(disk));
+        creator.enlarge(vm, List.of(disk));
+        preallocate(vm, List.of(disk));
+        return isNew;
+    }
+
+    /** Undoes {@link #createAddedDisk} for a new file that the guest never saw. */
+    public void deleteAddedDisk(VmName vm, DiskSpec disk) throws IOException {
+        paths.changeMap(vm, disk).delete();
+        Files.deleteIfExists(paths.diskFile(vm, disk));
+    }
+
+    /**
      * Preallocates space where possible. A failure is only logged, because the VM can also start
      * and be mirrored with sparse files.
      */
@@ -558,6 +579,10 @@ public final class DiskCopyFiles {
             }
             return List.copyOf(allDisks);
         }
+    }
+
+    public boolean hasUnmergedOverlays(VmName vm, Epoch epoch) throws IOException {
+        return !unmergedDisks(vm, epoch).isEmpty();
     }
 
     private List<String> unmergedDisks(VmName vm, Epoch epoch) throws IOException {

@@ -40,7 +40,7 @@ public final class OpenCopy {
     private final CopyStamps stamps;
     private final Path directory;
     private final VmName vm;
-    private final List<String> disks;
+
     private final Optional<Epoch> firstEpoch;
     private final ReentrantLock lock = new ReentrantLock();
 
@@ -48,6 +48,8 @@ public final class OpenCopy {
 
     /** The fields below change only under the lock. */
     private volatile CopyStamp stamp;
+
+    private volatile List<String> disks;
 
     /** The last stamp that is known to be durable. */
     private CopyStamp durable = CopyStamp.NONE;
@@ -196,6 +198,25 @@ public final class OpenCopy {
             lastWriteMillis = latest;
             return wasWritten ? current.withCounter(current.counter() + 1) : current;
         });
+    }
+
+    /** Follows the addition of a disk, whose file must exist, or the undoing of that. */
+    public void setDisks(VmSpec spec) throws IOException {
+        lock.lock();
+        try {
+            var names = DiskCopyFiles.mirroredDiskNames(spec);
+            var files = new HashMap<>(stamp.disks());
+            disks.stream().filter(disk -> !names.contains(disk)).forEach(files::remove);
+            stamp =
+                    CopyStamps.withCurrentFiles(
+                            stamp.withDisks(files),
+                            directory,
+                            names.stream().filter(disk -> !disks.contains(disk)).toList());
+            disks = names;
+        } finally {
+            lock.unlock();
+        }
+        var _ = check();
     }
 
     /** Call this once every writer has exited. */

@@ -44,7 +44,7 @@ public final class DiskResize {
     public void growTo(List<DiskSpec> desiredDisks) throws IOException {
         var oldSpec = replica.spec();
         var indexesToGrow =
-                IntStream.range(0, oldSpec.disks().size())
+                IntStream.range(0, Math.min(oldSpec.disks().size(), desiredDisks.size()))
                         .filter(diskIndex ->
                                 desiredDisks.get(diskIndex).sizeMiB()
                                         > oldSpec.disks().get(diskIndex).sizeMiB())

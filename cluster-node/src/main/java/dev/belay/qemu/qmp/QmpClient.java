@@ -7,6 +7,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
+import dev.belay.os.DescriptorPassing;
+import dev.belay.os.OpenFile;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -23,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -52,6 +55,7 @@ public final class QmpClient implements AutoCloseable {
     private final AtomicLong lastId = new AtomicLong();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final ReentrantLock writeLock = new ReentrantLock();
+    private final Object closeLock = new Object();
     private final CompletableFuture<QmpClient> handshake = new CompletableFuture<>();
 
     private QmpClient(
@@ -157,7 +161,17 @@ public final class QmpClient implements AutoCloseable {
      */
     public CompletionStage<JsonNode> execute(
             String command, ObjectNode arguments, Duration timeout) {
-        return send("execute", command, arguments, timeout);
+        return send("execute", command, arguments, timeout, this::write);
+    }
+
+    /** Gives QEMU an open file, to which later commands can refer by this name. */
+    public CompletionStage<JsonNode> passFile(String name, OpenFile file, Duration timeout) {
+        return send(
+                "execute",
+                "getfd",
+                arguments().put("fdname", name),
+                timeout,
+                json -> writeWithFile(json, file));
     }
 
     public CompletionStage<JsonNode> execute(String command, Duration timeout) {
@@ -170,11 +184,15 @@ public final class QmpClient implements AutoCloseable {
      */
     public CompletionStage<JsonNode> executeOutOfBand(
             String command, ObjectNode arguments, Duration timeout) {
-        return send("exec-oob", command, arguments, timeout);
+        return send("exec-oob", command, arguments, timeout, this::write);
     }
 
     private CompletionStage<JsonNode> send(
-            String commandKey, String command, ObjectNode arguments, Duration timeout) {
+            String commandKey,
+            String command,
+            ObjectNode arguments,
+            Duration timeout,
+            Consumer<String> writer) {
         var reply = new CompletableFuture<JsonNode>();
         if (pendingCommands.size() >= MAX_PENDING_COMMANDS) {
             return notSentFailure(
@@ -202,7 +220,7 @@ public final class QmpClient implements AutoCloseable {
                                                 + " within "
                                                 + timeout.toMillis()
                                                 + " ms")));
-        write(message.toString());
+        writer.accept(message.toString());
         return reply;
     }
 
@@ -228,6 +246,21 @@ public final class QmpClient implements AutoCloseable {
             }
         } catch (IOException e) {
             disconnect("write failed: " + e.getMessage());
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    private void writeWithFile(String json, OpenFile file) {
+        writeLock.lock();
+        try {
+            recorder.recordLine(true, json);
+            synchronized (closeLock) {
+                DescriptorPassing.send(Path.of(socketName), (json + "\n").getBytes(UTF_8), file);
+            }
+        } catch (IOException e) {
+            // The command times out, and the connection stays usable.
+            log.warn("Could not pass a file to {}", socketName, e);
         } finally {
             writeLock.unlock();
         }
@@ -332,7 +365,9 @@ public final class QmpClient implements AutoCloseable {
             return;
         }
         try {
-            channel.close();
+            synchronized (closeLock) {
+                channel.close();
+            }
         } catch (IOException e) {
             log.debug("Could not close {}", socketName, e);
         }

@@ -15,12 +15,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -37,6 +38,7 @@ public final class ChangeTracker {
 
     private final Replica replica;
     private final CountDownLatch closed = new CountDownLatch(1);
+    private final Map<ChangeMap, ChangeMap.Hold> holds = new ConcurrentHashMap<>();
     private volatile List<ChangeMap> openMaps = List.of();
     private volatile Optional<Thread> worker = Optional.empty();
     private volatile boolean haveWritersExited;
@@ -83,6 +85,36 @@ public final class ChangeTracker {
             }
         }
         startAging(settings);
+    }
+
+    /**
+     * Tracks a disk that was added to the running replica. Call this once the storage daemon may
+     * open the map, and before it opens the disk.
+     */
+    public void add(QemuSettings settings, ChangeMap map) throws IOException {
+        try {
+            ChangeMapSelfTest.require(settings);
+            map.open();
+            // The list is missing if an earlier release started the daemon.
+            Files.writeString(
+                    replica.files().addedChangeMaps(),
+                    map.file() + "\n",
+                    StandardOpenOption.APPEND);
+            hold(map);
+        } catch (IOException e) {
+            abandon(map, e.toString());
+        }
+        startAging(settings);
+        checkWriter(settings, ReplicaFiles.Role.STORAGE);
+    }
+
+    /** Undoes {@link #add}. */
+    public void remove(ChangeMap map) throws IOException {
+        openMaps = openMaps.stream().filter(other -> !other.equals(map)).toList();
+        var hold = holds.remove(map);
+        if (hold != null) {
+            hold.release(false);
+        }
     }
 
     /**
@@ -147,7 +179,7 @@ public final class ChangeTracker {
 
     private void startAging(QemuSettings settings) {
         openMaps = List.copyOf(mapsOf(settings, replica.spec()).values());
-        if (!openMaps.isEmpty()) {
+        if (!openMaps.isEmpty() && worker.isEmpty()) {
             var interval =
                     settings.pairs()
                             .peerFlushInterval()
@@ -160,9 +192,16 @@ public final class ChangeTracker {
         }
     }
 
+    private void hold(ChangeMap map) throws IOException {
+        synchronized (holds) {
+            if (!holds.containsKey(map)) {
+                holds.put(map, map.hold());
+            }
+        }
+    }
+
     private void run(Duration interval) {
-        var holds = new ArrayList<ChangeMap.Hold>();
-        forEachMap(map -> holds.add(map.hold()));
+        forEachMap(this::hold);
         try {
             while (!closed.await(interval.toMillis(), TimeUnit.MILLISECONDS)
                     && !replica.isDetached()) {
@@ -171,7 +210,7 @@ public final class ChangeTracker {
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        for (var hold : holds) {
+        for (var hold : holds.values()) {
             try {
                 hold.release(haveWritersExited);
             } catch (IOException e) {

@@ -233,6 +233,14 @@ public final class CopyWatcher implements CopyListener {
         return check;
     }
 
+    /** Watches the disks that the replica's specification has now. This blocks. */
+    public void followSpec() throws IOException {
+        copy.orElseThrow(() ->
+                        new IOException(
+                                "the disk copy has not been checked since the node started"))
+                .setDisks(replica.spec());
+    }
+
     /** Returns why the copy is suspect, even if it is also unlinked. This blocks. */
     public Optional<String> suspicion() {
         return copy.flatMap(open -> withSuspicion(open).suspicion());

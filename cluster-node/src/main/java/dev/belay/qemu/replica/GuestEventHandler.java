@@ -32,7 +32,7 @@ final class GuestEventHandler {
 
     private static final String IO_ERROR_PAUSE_REASON = "QEMU paused the guest after an I/O error";
 
-    private final Manifest manifest;
+    private final Supplier<Manifest> manifest;
     private final Consumer<ReplicaEvent> eventSink;
     private final AtomicBoolean panicked = new AtomicBoolean();
     private final Set<String> failedDisks = ConcurrentHashMap.newKeySet();
@@ -56,7 +56,7 @@ final class GuestEventHandler {
      * @param diskFileLookup returns a disk's file by index, or empty if it is on another server
      */
     GuestEventHandler(
-            Manifest manifest,
+            Supplier<Manifest> manifest,
             GuestCrashDetector crashDetector,
             Supplier<@Nullable PairListener> pairListener,
             Runnable resumeGuest,
@@ -79,7 +79,7 @@ final class GuestEventHandler {
         this.manifest = manifest;
         this.crashDetector = crashDetector;
         this.eventSink = eventSink;
-        this.guestStarted = manifest.phase() == Manifest.Phase.RUNNING;
+        this.guestStarted = manifest.get().phase() == Manifest.Phase.RUNNING;
     }
 
     /** Starts reporting disk failures. They are ignored until the guest is about to run. */
@@ -106,7 +106,7 @@ final class GuestEventHandler {
         var listener = pairListener.get();
         if (listener != null && listener.isInLockstep()) {
             if (listener.isPrimary()) {
-                eventSink.accept(new ReplicaEvent.PoweredOff(manifest.replicaId()));
+                eventSink.accept(new ReplicaEvent.PoweredOff(manifest.get().replicaId()));
             }
         } else {
             poweredOff = true;
@@ -141,7 +141,7 @@ final class GuestEventHandler {
             case "BLOCK_IO_ERROR" -> onIoError(data);
             case "QUORUM_REPORT_BAD" -> recordIfReadError(data.path("type"));
             case "BLOCK_JOB_ERROR" -> recordIfReadError(data.path("operation"));
-            default -> log.debug("{} {} {}", manifest.replicaId(), name, data);
+            default -> log.debug("{} {} {}", manifest.get().replicaId(), name, data);
         }
     }
 
@@ -175,7 +175,7 @@ final class GuestEventHandler {
         diskErrorRetrier.onReadError();
         log.warn(
                 "{}: read error on disk {}, and no other copy is available: {}",
-                manifest.replicaId(),
+                manifest.get().replicaId(),
                 diskIndex,
                 reason);
         var listener = pairListener.get();
@@ -188,7 +188,7 @@ final class GuestEventHandler {
 
     void onPanic() {
         if (panicked.compareAndSet(false, true)) {
-            eventSink.accept(new ReplicaEvent.Panicked(manifest.replicaId()));
+            eventSink.accept(new ReplicaEvent.Panicked(manifest.get().replicaId()));
         }
     }
 
@@ -219,7 +219,7 @@ final class GuestEventHandler {
     private void onWaitingForSpace(String reason) {
         var listener = pairListener.get();
         if (listener != null && !listener.isBorrowingMirrorDisks()) {
-            eventSink.accept(new ReplicaEvent.DiskUnresponsive(manifest.replicaId(), reason));
+            eventSink.accept(new ReplicaEvent.DiskUnresponsive(manifest.get().replicaId(), reason));
         }
     }
 
@@ -229,7 +229,7 @@ final class GuestEventHandler {
     }
 
     private String diskName(int diskIndex) {
-        var disks = manifest.spec().disks();
+        var disks = manifest.get().spec().disks();
         return diskIndex < disks.size()
                 ? disks.get(diskIndex).name()
                 : QemuCommand.topNodeName(diskIndex);
@@ -238,7 +238,7 @@ final class GuestEventHandler {
     void reportDiskFailure(int diskIndex, String reason) {
         var name = diskName(diskIndex);
         if (guestStarted && failedDisks.add(name)) {
-            eventSink.accept(new ReplicaEvent.DiskFailed(manifest.replicaId(), name, reason));
+            eventSink.accept(new ReplicaEvent.DiskFailed(manifest.get().replicaId(), name, reason));
         }
     }
 
@@ -278,7 +278,7 @@ final class GuestEventHandler {
     }
 
     void reportAllDisksFailed(String reason) {
-        for (var diskIndex = 0; diskIndex < manifest.spec().disks().size(); diskIndex++) {
+        for (var diskIndex = 0; diskIndex < manifest.get().spec().disks().size(); diskIndex++) {
             reportDiskFailure(diskIndex, reason);
         }
     }

@@ -47,6 +47,8 @@ public final class QemuCommand {
     private static final int FIRST_NIC_SLOT = 0x4;
     private static final int FIRST_DISK_SLOT = 0x8;
     private static final String PANIC_SLOT = "0x3";
+    private static final String BRIDGE_ID = "bridge0";
+    private static final String BRIDGE_SLOT = "0x18";
     private static final String WATCHDOG_SLOT = "0x19";
     private static final String AGENT_SLOT = "0x1e";
     private static final String VIDEO_SLOT = "0x2";
@@ -153,7 +155,7 @@ public final class QemuCommand {
         }
         args.addAll(cpuArgs(settings, spec));
         args.addAll(List.of("-m", Integer.toString(spec.memoryMiB())));
-        args.addAll(List.of("-smp", Integer.toString(spec.cpus())));
+        args.addAll(smpArgs(spec));
         args.addAll(List.of("-nodefaults", "-no-user-config", "-display", "none"));
         if (settings.confinement().enabled()) {
             args.addAll(List.of("-sandbox", SANDBOX_OPTIONS));
@@ -196,8 +198,30 @@ public final class QemuCommand {
         return args;
     }
 
+    /**
+     * A disk has one queue per boot CPU by default. A migration's target boots with the CPUs that
+     * were added, so it would have other disks.
+     */
+    private static List<String> smpArgs(VmSpec spec) {
+        return spec.hardware()
+                .maxCpus()
+                .map(max ->
+                        List.of(
+                                "-smp",
+                                "%d,maxcpus=%d".formatted(spec.cpus(), max),
+                                "-global",
+                                "virtio-blk-pci.num-queues=" + max))
+                .orElse(List.of("-smp", Integer.toString(spec.cpus())));
+    }
+
     private static void addOptionalHardware(VmSpec spec, ReplicaFiles files, List<String> args) {
         var hardware = spec.hardware();
+        if (Slots.hasBridge(spec)) {
+            args.addAll(
+                    List.of(
+                            "-device",
+                            "pcie-pci-bridge,id=%s,addr=%s".formatted(BRIDGE_ID, BRIDGE_SLOT)));
+        }
         // Also use the UUID as the serial number, which Windows and license managers read.
         hardware.uuid()
                 .ifPresent(uuid ->
@@ -421,7 +445,7 @@ public final class QemuCommand {
         addNicDevice(spec, index, args);
     }
 
-    private static void addNicDevice(VmSpec spec, int index, List<String> args) {
+    public static void addNicDevice(VmSpec spec, int index, List<String> args) {
         boolean vhost = spec.nics().get(index).vhost();
         args.addAll(
                 List.of(
@@ -433,8 +457,8 @@ public final class QemuCommand {
                                 + index
                                 + ",mac="
                                 + spec.nics().get(index).mac()
-                                + ",romfile=,addr="
-                                + pciAddress(FIRST_NIC_SLOT + Slots.nic(spec, index).slotIn(spec))
+                                + ",romfile="
+                                + position(FIRST_NIC_SLOT, Slots.nic(spec, index), spec)
                                 + (vhost ? PORTABLE_VHOST_OPTIONS : "")));
     }
 
@@ -491,14 +515,17 @@ public final class QemuCommand {
         return topNodeArgs(index, childNode, false);
     }
 
+    public static ObjectNode topNode(int index, String childNode) {
+        return JSON.createObjectNode()
+                .put("driver", "raw")
+                .put("node-name", topNodeName(index))
+                // Blocks that the guest discards are also freed on the server's disk.
+                .put("discard", "unmap")
+                .put("file", childNode);
+    }
+
     private static List<String> topNodeArgs(int index, String childNode, boolean readOnly) {
-        var node =
-                JSON.createObjectNode()
-                        .put("driver", "raw")
-                        .put("node-name", topNodeName(index))
-                        // Blocks that the guest discards are also freed on the server's disk.
-                        .put("discard", "unmap")
-                        .put("file", childNode);
+        var node = topNode(index, childNode);
         if (readOnly) {
             node.put("read-only", true);
         }
@@ -531,7 +558,7 @@ public final class QemuCommand {
                         + topNodeName(index)
                         + (isSata
                                 ? ",bus=ahci0." + device.slotIn(spec)
-                                : ",addr=" + pciAddress(FIRST_DISK_SLOT + device.slotIn(spec)))
+                                : position(FIRST_DISK_SLOT, device, spec))
                         + ",werror=stop,rerror="
                         + (passesReadErrors ? "report" : "stop")
                         + BootIndexes.option(spec, device));
@@ -635,6 +662,16 @@ public final class QemuCommand {
      */
     public static String exportName(VmSpec spec, int index, Epoch epoch) {
         return spec.name() + "-" + spec.disks().get(index).name() + "." + epoch;
+    }
+
+    private static String position(int firstSlot, Slots.Device device, VmSpec spec) {
+        return device.isOnBridgeIn(spec) && Slots.hasBridge(spec)
+                ? ",bus=%s,addr=%s"
+                        .formatted(
+                                BRIDGE_ID,
+                                pciAddress(
+                                        firstSlot + device.slotIn(spec) - device.bus().slotCount()))
+                : ",addr=" + pciAddress(firstSlot + device.slotIn(spec));
     }
 
     private static String pciAddress(int slot) {

@@ -96,7 +96,7 @@ public final class Replica {
         this.phase = new AtomicReference<>(manifest.phase());
         this.guestEvents =
                 new GuestEventHandler(
-                        manifest,
+                        this::manifest,
                         new GuestCrashDetector(files.serialLog(), System::nanoTime),
                         () -> pairListener,
                         this::retryDiskIo,
@@ -310,6 +310,13 @@ public final class Replica {
                     GuestNics.attach(taps().get(i), nics.get(i));
                 }
             }
+        }
+    }
+
+    /** Records that the guest has other devices. There is one tap for each NIC. */
+    public void saveDevices(VmSpec spec, List<String> taps) throws IOException {
+        synchronized (networkLock) {
+            saveManifest(manifest.withSpec(spec).withTaps(taps));
         }
     }
 
@@ -531,7 +538,7 @@ public final class Replica {
         freezeInProgress.set(false);
     }
 
-    /** Records why the disks could not be resized, or clears the failure. */
+    /** Records why disks could not be resized or devices added yet, or clears the failure. */
     public void setResizeFailure(Optional<String> failure) {
         resizeFailure = failure;
     }

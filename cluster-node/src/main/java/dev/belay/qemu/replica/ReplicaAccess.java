@@ -34,6 +34,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var baseGrants = resyncGrants();
         baseGrants.add(AccessGrant.socket(replica.files().qmpSocket(Role.STORAGE)));
         baseGrants.add(AccessGrant.read(settings.lseekPreloadLibrary().toString()));
+        baseGrants.add(AccessGrant.read(replica.files().addedChangeMaps().toString()));
         grants.set("own", baseGrants);
     }
 
@@ -132,19 +133,39 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         spec().tpmDiskIndex()
                 .ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
         baseGrants.add(AccessGrant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));
-        var copyPaths = new DiskCopyPaths(settings);
-        var epoch = replica.replicaId().epoch();
-        for (var diskIndex : spec().mirroredDiskIndexes()) {
-            baseGrants.add(
-                    AccessGrant.write(
-                            copyPaths.hiddenOverlay(
-                                    spec().name(), spec().disks().get(diskIndex), epoch)));
-            baseGrants.add(
-                    AccessGrant.write(
-                            copyPaths.activeOverlay(
-                                    spec().name(), spec().disks().get(diskIndex), epoch)));
-        }
+        spec().mirroredDiskIndexes()
+                .forEach(diskIndex -> baseGrants.addAll(overlayGrants(diskIndex)));
         return baseGrants;
+    }
+
+    private List<AccessGrant> overlayGrants(int diskIndex) {
+        var paths = new DiskCopyPaths(settings);
+        var disk = spec().disks().get(diskIndex);
+        var epoch = replica.replicaId().epoch();
+        return List.of(
+                AccessGrant.write(paths.hiddenOverlay(spec().name(), disk, epoch)),
+                AccessGrant.write(paths.activeOverlay(spec().name(), disk, epoch)));
+    }
+
+    /**
+     * Grants what a start would have granted for a mirrored disk. The map's grant is never revoked,
+     * because the daemon fails every write while it cannot open a listed map.
+     */
+    public void allowAddedDisk(int diskIndex) throws IOException {
+        allowDisks(List.of(diskIndex));
+        var disk = spec().disks().get(diskIndex);
+        var grants =
+                new ArrayList<>(
+                        List.of(
+                                AccessGrant.write(replica.files().checksumExchangeFile(diskIndex)),
+                                AccessGrant.write(
+                                        new DiskCopyPaths(settings)
+                                                .changeMap(spec().name(), disk)
+                                                .file())));
+        var purpose = "added-" + disk.name();
+        replica.files().accessGrants(Role.STORAGE).set(purpose, grants);
+        grants.addAll(overlayGrants(diskIndex));
+        qemuGrants().set(purpose, grants);
     }
 
     private List<AccessGrant> resyncGrants() {

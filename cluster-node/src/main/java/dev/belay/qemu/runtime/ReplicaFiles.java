@@ -106,6 +106,21 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("last-synced");
     }
 
+    /** Returns the list of the change maps that were added after the storage daemon's start. */
+    public Path addedChangeMaps() {
+        return dir.resolve("added-maps");
+    }
+
+    /** Returns the file with the result of the latest attempt to add devices. */
+    public Path hotplugResult() {
+        return dir.resolve("hotplug.json");
+    }
+
+    /** Returns the marker of an added disk whose file is new, and which the guest has not seen. */
+    public Path createdDiskMarker(String disk) {
+        return dir.resolve("created-" + disk);
+    }
+
     public Path peerLostMarker(Epoch peerEpoch) {
         return dir.resolve("missed-" + peerEpoch);
     }

@@ -79,6 +79,7 @@ public final class DecisionTypes implements KryoTypes {
         registerInputsAndActions(registry);
         BackupTypes.register(registry);
         SiteTypes.register(registry);
+        HotplugTypes.register(registry);
         ClusterFeatureTypes.register(registry);
         ReleasedTextTypes.register(registry);
         CopyHealthTypes.register(registry);

@@ -1101,6 +1101,9 @@ class StoredTypesTest {
         samples.put(
                 "vm.ChangeDeferred/1",
                 new VmEvent.ChangeDeferred(TIMESTAMP, Optional.of(plainSpec)));
+        samples.put("vm.HotplugRequested/1", new VmEvent.HotplugRequested(TIMESTAMP));
+        samples.put("vm.HotplugBegan/1", new VmEvent.HotplugBegan(TIMESTAMP));
+        samples.put("vm.HotplugEnded/1", new VmEvent.HotplugEnded(TIMESTAMP, "no space"));
         samples.put(
                 "vm.VmRenamed/1", new VmEvent.VmRenamed(TIMESTAMP, plainSpec, Optional.empty()));
         samples.put(

@@ -95,7 +95,7 @@ public final class VmExplanation {
     private static Protection failoverProtection(VmState state, ClusterView view) {
         return switch (state) {
             case Running running
-                    when running.vm().needsLockstep() || running.vm().isResizingDisks() ->
+                    when running.vm().needsLockstep() || running.vm().isChangingHardware() ->
                     Protection.DEGRADED;
             case Lockstep s ->
                     s.vm().isResizingDisks()
@@ -388,6 +388,9 @@ public final class VmExplanation {
     private static String describeRunning(Running state, ClusterView view) {
         var server = state.replicaId().server();
         var staleReason = FailoverCoverage.staleReason(state.replicaId(), view);
+        if (staleReason.isEmpty() && state.vm().hotplug().isInProgress()) {
+            return "Running on server %s. Adding devices.".formatted(server);
+        }
         if (staleReason.isEmpty()
                 && state.vm().isResizingDisks()
                 && state.vm().diskLender().isEmpty()) {

@@ -48,6 +48,10 @@ public final class ChangeSplitter {
         if (!pending.equals(vm.pendingChange().map(PendingChange::spec))) {
             builder.addEvent(new VmEvent.ChangeDeferred(builder.at(), pending));
         }
+        if (builder.context().plugsDevices()
+                && !Hotplugs.afterChange(vm, immediate, requested).equals(immediate)) {
+            builder.addEvent(new VmEvent.HotplugRequested(builder.at()));
+        }
         if (!isOff(state) && !immediate.nics().equals(vm.spec().nics())) {
             if (!canReconnectNics(state)) {
                 return conflict(
@@ -64,7 +68,7 @@ public final class ChangeSplitter {
     }
 
     /** A VM that waits with a pending change is failing over, which must keep its hardware. */
-    private static boolean isOff(Present state) {
+    public static boolean isOff(Present state) {
         return state instanceof VmState.Stopped
                 || (state instanceof VmState.Waiting && state.vm().pendingChange().isEmpty());
     }

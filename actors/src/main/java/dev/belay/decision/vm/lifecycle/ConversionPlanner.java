@@ -46,7 +46,7 @@ final class ConversionPlanner {
 
     static VmDecisionBuilder retry(VmDecisionBuilder builder, Running state) {
         var vm = state.vm();
-        if (vm.isResizingDisks() || DiskJobs.mustDeferPlannedChanges(builder)) {
+        if (vm.isChangingHardware() || DiskJobs.mustDeferPlannedChanges(builder)) {
             return builder;
         }
         if (vm.needsLockstep()) {
@@ -159,7 +159,7 @@ final class ConversionPlanner {
         var vm = state.vm();
         return vm.epoch().isAfter(state.secondary().epoch())
                 && vm.shouldRun()
-                && !vm.isResizingDisks()
+                && !vm.isChangingHardware()
                 && !view.isInMaintenance(state.secondary().server())
                 && ServerEligibility.canContinueWithoutPeer(view, state.primary())
                 && ServerEligibility.canContinueWithoutPeer(view, state.secondary());

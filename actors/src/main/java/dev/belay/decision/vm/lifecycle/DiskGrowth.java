@@ -47,7 +47,9 @@ public final class DiskGrowth {
                                 .flatMap(replicaId ->
                                         EvacuationPolicy.unhealthyDisk(replicaId.server(), view))
                                 .isPresent();
-        return Optional.of("its server's storage is failing or full").filter(_ -> isStorageFailing);
+        return Optional.of("its server's storage is failing or full")
+                .filter(_ -> isStorageFailing)
+                .or(() -> VmMigration.disputeObstacle(state.vm()));
     }
 
     /**
@@ -72,7 +74,9 @@ public final class DiskGrowth {
     }
 
     static List<VmAction> pendingActions(VmState.Running state) {
-        return state.vm().isResizingDisks() && state.vm().mirror().isEmpty()
+        return state.vm().isResizingDisks()
+                        && state.vm().mirror().isEmpty()
+                        && !state.vm().hotplug().isInProgress()
                 ? List.of(new VmAction.GrowDisks(state.replicaId(), state.spec().disks()))
                 : List.of();
     }

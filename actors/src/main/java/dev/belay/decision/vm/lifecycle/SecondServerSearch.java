@@ -40,7 +40,7 @@ final class SecondServerSearch {
 
     private static boolean shouldSearch(VmDecisionBuilder builder, ReplicaId replicaId) {
         var vm = builder.vm();
-        return !vm.isResizingDisks()
+        return !vm.isChangingHardware()
                 && (vm.needsSecondServer()
                         || (vm.mirror().isEmpty()
                                 && !DiskJobs.mustDeferPlannedChanges(builder)

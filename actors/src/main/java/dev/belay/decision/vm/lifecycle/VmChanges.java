@@ -235,6 +235,12 @@ final class VmChanges {
                 fields,
                 "random number device",
                 currentHardware.hasRng() == requestedHardware.hasRng());
+        addUnlessEqual(
+                fields, "hotplug", currentHardware.hasHotplug() == requestedHardware.hasHotplug());
+        addUnlessEqual(
+                fields,
+                "maximum number of CPUs",
+                currentHardware.maxCpus().equals(requestedHardware.maxCpus()));
         addUnlessEqual(fields, "TPM", currentHardware.hasTpm() == requestedHardware.hasTpm());
         addUnlessEqual(
                 fields,

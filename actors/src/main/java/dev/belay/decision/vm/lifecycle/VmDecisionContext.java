@@ -13,6 +13,7 @@ import java.util.List;
  * @param timedSteps how long the VM's actor took for its own steps; included in the failover report
  * @param convertsMirrors whether all nodes understand a {@link MirrorConversion}
  * @param recordsPassedChecks whether all nodes understand that a guest is booting
+ * @param plugsDevices whether all nodes understand that a running guest gets new devices
  */
 public record VmDecisionContext(
         Instant at,
@@ -20,7 +21,8 @@ public record VmDecisionContext(
         ClusterView view,
         List<Failover.Step> timedSteps,
         boolean convertsMirrors,
-        boolean recordsPassedChecks) {
+        boolean recordsPassedChecks,
+        boolean plugsDevices) {
     public VmDecisionContext {
         timedSteps = List.copyOf(timedSteps);
     }
@@ -35,6 +37,11 @@ public record VmDecisionContext(
             ClusterView view,
             List<Failover.Step> timedSteps,
             boolean convertsMirrors) {
-        this(at, node, view, timedSteps, convertsMirrors, false);
+        this(at, node, view, timedSteps, convertsMirrors, false, false);
+    }
+
+    public VmDecisionContext pluggingDevices(boolean isSupported) {
+        return new VmDecisionContext(
+                at, node, view, timedSteps, convertsMirrors, recordsPassedChecks, isSupported);
     }
 }

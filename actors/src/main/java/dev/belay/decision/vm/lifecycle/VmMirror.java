@@ -138,7 +138,7 @@ final class VmMirror {
                                                     new VmEvent.VmStabilized(context.at(), epoch))
                                             .build());
             case VmInput.Tick _ when DiskJobs.mustDeferPlannedChanges(builder) -> Optional.empty();
-            case VmInput.Tick _ when state.vm().isResizingDisks() ->
+            case VmInput.Tick _ when state.vm().isChangingHardware() ->
                     Optional.of(
                             dropMirrorIfSafe(builder, state, "a disk is being resized").build());
             case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->

@@ -126,6 +126,7 @@ public final class VmPendingActions {
                 actions.addAll(SecondServerSearch.pendingActions(s.vm()));
                 actions.addAll(VmMirror.pendingActions(s.vm()));
                 actions.addAll(DiskGrowth.pendingActions(s));
+                actions.addAll(Hotplugs.pendingActions(s));
                 actions.addAll(BorrowedDisks.pendingActions(s.vm(), s.replicaId()));
                 yield actions;
             }

@@ -60,6 +60,7 @@ final class VmRunning {
                             .addEvent(new VmEvent.VmStabilized(context.at(), epoch))
                             .build();
             case VmInput.DisksGrown report -> DiskGrowth.onDisksGrown(state, context, report);
+
             case VmInput.Tick _ -> onTick(state, context);
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     SecondServerSearch.retry(

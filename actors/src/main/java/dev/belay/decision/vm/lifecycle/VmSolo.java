@@ -96,7 +96,8 @@ final class VmSolo {
                             .build();
             case VmInput.Tick _ when DiskJobConflicts.mustDeferChanges(state, context.view()) ->
                     VmDecisionBuilder.ignored("a job is reading its disks");
-            case VmInput.Tick _ when !state.vm().needsLockstep() || state.vm().isResizingDisks() ->
+            case VmInput.Tick _
+                    when !state.vm().needsLockstep() || state.vm().isChangingHardware() ->
                     leaveLockstep(new VmDecisionBuilder(context, state), state).build();
             case VmInput.Tick _ -> evacuateIfNeeded(state, context);
             case VmInput.GuestPanicked(var replicaId)
@@ -434,6 +435,7 @@ final class VmSolo {
         builder.addFailoverStep(resumedStep(winner))
                 .addEvent(new VmEvent.SoloReached(builder.at(), winner));
         closeFailoverReport(builder, winner);
+        Hotplugs.pendingActions((VmState.Running) builder.state()).forEach(builder::addAction);
         return builder.vm().shouldRun() || DiskJobs.mustDeferPlannedChanges(builder)
                 ? SecondServerSearch.searchIfNeeded(builder)
                 : stopReplica(

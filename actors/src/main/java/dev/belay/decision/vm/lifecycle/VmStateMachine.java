@@ -75,7 +75,9 @@ public final class VmStateMachine {
                             input,
                             Optional.of(input)
                                     .filter(VmInput.Tick.class::isInstance)
-                                    .flatMap(_ -> DamagedCopies.onTick(s, context))
+                                    .flatMap(_ ->
+                                            DamagedCopies.onTick(s, context)
+                                                    .or(() -> HotplugSteps.beginIfDue(s, context)))
                                     .orElseGet(() -> whenPresent(s, context, input)));
         };
     }
@@ -93,6 +95,8 @@ public final class VmStateMachine {
                     DiskJobs.onJobFinished(s, context, job);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
+            case Running s when input instanceof VmInput.DevicesPlugged report ->
+                    HotplugSteps.onDevicesPlugged(s, context, report);
             case Present s when input instanceof VmInput.GuestDelayed report ->
                     VmSlowPeer.onGuestDelayed(s, context, report);
             case Present s when input instanceof VmInput.GuestCheckSeen report ->
@@ -153,6 +157,7 @@ public final class VmStateMachine {
                     VmInput.ReplicaGone _,
                     VmInput.GuestPanicked _,
                     VmInput.DisksGrown _,
+                    VmInput.DevicesPlugged _,
                     VmInput.DiskJobFinished _,
                     VmInput.LockstepGuestPoweredOff _,
                     VmInput.GuestHealthReported _,

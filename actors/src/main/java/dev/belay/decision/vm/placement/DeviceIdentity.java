@@ -2,6 +2,7 @@ package dev.belay.decision.vm.placement;
 
 import dev.belay.model.FieldError;
 import dev.belay.model.spec.BootOrder;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.Slots.Device;
@@ -191,6 +192,15 @@ public final class DeviceIdentity {
 
     public static List<FieldError> validate(VmSpec spec, VmSpec current) {
         var errors = new ArrayList<FieldError>();
+        spec.hardware()
+                .maxCpus()
+                .filter(max -> max < spec.cpus())
+                .ifPresent(max ->
+                        errors.add(
+                                new FieldError(
+                                        "cpus",
+                                        "must be at most maxCpus, which is %d; raise that too"
+                                                .formatted(max))));
         var devicesBySlot = new HashMap<List<?>, Device>();
         for (var device : Slots.devices(spec)) {
             int slot = device.slotIn(spec);
@@ -201,7 +211,20 @@ public final class DeviceIdentity {
                                 device.key() + ".slot",
                                 "'%s' and '%s' would share slot %d; choose another slot, or omit it"
                                         .formatted(owner.id(), device.id(), slot)));
-            } else if (slot >= device.bus().slotCount() && spec.adopted().isEmpty()) {
+            } else if (device.isOnBridgeIn(spec)
+                    && spec.firmware() == Firmware.BIOS
+                    && spec.slots().containsKey(device.key())
+                    && spec.adopted().isEmpty()) {
+                errors.add(
+                        new FieldError(
+                                device.key() + ".slot",
+                                "must be at most %d with BIOS; slot %d is on the bridge of a UEFI machine"
+                                        .formatted(device.bus().slotCount() - 1, slot)));
+            } else if (slot
+                            >= (spec.slots().containsKey(device.key())
+                                    ? device.bus().slotCountWithBridge()
+                                    : device.bus().slotCount())
+                    && spec.adopted().isEmpty()) {
                 errors.add(
                         new FieldError(
                                 device.key(),

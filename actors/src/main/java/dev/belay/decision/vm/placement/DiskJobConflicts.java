@@ -76,6 +76,9 @@ public final class DiskJobConflicts {
         if (vm.isResizingDisks() && ReplicaIds.secondary(state).isPresent()) {
             return Optional.of("disk resize");
         }
+        if (vm.hotplug().isInProgress() || areDevicesWaitingForJobs(vm)) {
+            return Optional.of("addition of devices");
+        }
         if (isMigrating(state, view)) {
             return Optional.of("migration");
         }
@@ -83,6 +86,13 @@ public final class DiskJobConflicts {
             return Optional.of("evacuation");
         }
         return Optional.of("level change").filter(_ -> isChangingLevel(state, view));
+    }
+
+    /** Devices that wait for anything else must not keep backups from running. */
+    private static boolean areDevicesWaitingForJobs(Vm vm) {
+        return vm.hotplug().isRequested()
+                && !vm.jobs().isEmpty()
+                && !PluggableDevices.addTo(vm, vm.spec(), vm.requestedSpec()).equals(vm.spec());
     }
 
     private static boolean isMigrating(VmState.Present state, ClusterView view) {

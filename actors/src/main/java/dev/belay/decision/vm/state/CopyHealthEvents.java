@@ -39,7 +39,8 @@ final class CopyHealthEvents {
             case VmEvent.ComparisonCanceled _ -> health.withResumeAt(Optional.empty());
             case VmEvent.CopiesClosed _, VmEvent.LocalDisksOutdated _ ->
                     health.afterOrderlySplit(before.vm().upToDateServers());
-            case VmEvent.DiskGrowthBegan _ when ReplicaIds.syncedPair(before).isPresent() ->
+            case VmEvent.DiskGrowthBegan _, VmEvent.HotplugBegan _
+                    when ReplicaIds.syncedPair(before).isPresent() ->
                     health.afterOrderlySplit(before.vm().upToDateServers());
             // Writes may have been in flight, and the next guest's map does not show this one's.
             case VmEvent.ReplicaEnded _, VmEvent.LossProved _ -> health.withEqual(List.of());

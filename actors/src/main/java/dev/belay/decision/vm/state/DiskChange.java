@@ -84,6 +84,11 @@ public final class DiskChange {
         return change.rejectionReason.or(change::placementConflict);
     }
 
+    /** Returns whether the change creates the disk, instead of reattaching one that has data. */
+    public static boolean createsDisk(Vm vm, VmSpec newSpec, String name) {
+        return new DiskChange(vm, newSpec).newDiskNames.contains(name);
+    }
+
     public static Vm withInheritedDisks(
             Vm vm, OrphanedDisks orphaned, Optional<VmName> previousOwnerName) {
         return vm.withSpecAndDisks(

@@ -63,7 +63,8 @@ public record Vm(
         @Since(5) CopyHealth copyHealth,
         @Since(5) Optional<Instant> bootingSince,
         @Since(5) Optional<HealthCheck> passedCheck,
-        @Since(5) Optional<Replication> replication)
+        @Since(5) Optional<Replication> replication,
+        @Since(5) Hotplug hotplug)
         implements VmBuilder.With {
     static final int MAX_FAILOVER_REPORTS = 20;
 
@@ -92,7 +93,8 @@ public record Vm(
                 CopyHealth.UNKNOWN,
                 Optional.empty(),
                 Optional.empty(),
-                Optional.empty());
+                Optional.empty(),
+                Hotplug.NONE);
     }
 
     /**
@@ -276,7 +278,8 @@ public record Vm(
     Vm withPendingSpec(Optional<VmSpec> pendingSpec) {
         boolean isDue = pendingChange.filter(PendingChange::isDue).isPresent();
         boolean isHeld = pendingChange.filter(PendingChange::isHeld).isPresent();
-        return withPendingChange(pendingSpec.map(next -> new PendingChange(next, isDue, isHeld)));
+        return withPendingChange(pendingSpec.map(next -> new PendingChange(next, isDue, isHeld)))
+                .withHotplug(pendingSpec.isPresent() ? hotplug : hotplug.withoutPendingChange());
     }
 
     Vm withPendingChangeDue(boolean isDue) {
@@ -367,6 +370,15 @@ public record Vm(
      */
     public boolean isResizingDisks() {
         return intent.resizingDisks();
+    }
+
+    /** Returns whether the guest's disks or devices may differ from the specification's. */
+    public boolean isChangingHardware() {
+        return isResizingDisks() || hotplug.isInProgress();
+    }
+
+    Vm withHardwareAsSpecified() {
+        return withResizingDisks(false).withHotplug(hotplug.afterRestart());
     }
 
     Vm withResizingDisks(boolean resizingDisks) {

@@ -154,6 +154,19 @@ public sealed interface VmEvent extends JournalEvent {
 
     record DiskGrowthEnded(Instant at) implements VmEvent {}
 
+    /** The guest is to get the pending change's new devices without a restart. */
+    record HotplugRequested(Instant at) implements VmEvent {}
+
+    /** The running replica has to add the devices that the next specification adds. */
+    record HotplugBegan(Instant at) implements VmEvent {}
+
+    /**
+     * The guest has the devices of the specification, and may have written to its new disks.
+     *
+     * @param failure why other devices are pending again, or empty
+     */
+    record HotplugEnded(Instant at, String failure) implements VmEvent {}
+
     /**
      * A job started reading one server's copy of the disks. Planned changes to the VM wait until
      * the job ends or that server's replica terminates.

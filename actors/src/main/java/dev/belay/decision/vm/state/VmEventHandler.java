@@ -23,6 +23,7 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.DeviceCounts;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -203,6 +204,16 @@ public final class VmEventHandler {
                     withVm(state, vm.withSharedDisks(status));
             case VmEvent.DiskGrowthBegan _ -> withVm(state, vm.withResizingDisks(true));
             case VmEvent.DiskGrowthEnded _ -> withVm(state, vm.withResizingDisks(false));
+            case VmEvent.HotplugRequested _ ->
+                    withVm(state, vm.withHotplug(vm.hotplug().requested()));
+            case VmEvent.HotplugBegan _ ->
+                    withVm(state, vm.withHotplug(vm.hotplug().begun(DeviceCounts.of(vm.spec()))));
+            case VmEvent.HotplugEnded(_, var failure) ->
+                    withVm(
+                            state,
+                            withoutDelayAfterPlannedSplit(vm)
+                                    .withGuestRunRecorded()
+                                    .withHotplug(vm.hotplug().ended(failure)));
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->
                     new Placing(vm, candidate, refusals);
             case VmEvent.NoServerFound(_, var refusals) -> new Waiting(vm, refusals);
@@ -220,7 +231,7 @@ public final class VmEventHandler {
                                     GuestChecks.forget(withoutDeclinedCopy(vm))
                                             .withGuestRunRecorded()
                                             .withoutBootOnce()
-                                            .withResizingDisks(false)
+                                            .withHardwareAsSpecified()
                                             .withUpToDateDisksOn(replicaId.server())),
                             replicaId);
             case VmEvent.StopBegan(_, var replicaId, var kill, var restartElsewhere, _) ->
@@ -295,6 +306,7 @@ public final class VmEventHandler {
             case VmEvent.VmStopped _ ->
                     new Stopped(
                             GuestChecks.forget(vm)
+                                    .withHotplug(vm.hotplug().afterRestart())
                                     .withoutBootOnce()
                                     .withConsecutiveFailures(0)
                                     .withPairingAttempts(0, List.of()));
@@ -473,6 +485,13 @@ public final class VmEventHandler {
                 began.stage(),
                 0,
                 Optional.of(began.step()));
+    }
+
+    /** A young pair counts as failed in advance, which must not delay its successor. */
+    private static Vm withoutDelayAfterPlannedSplit(Vm vm) {
+        return vm.pairingAttempts().refusals().isEmpty()
+                ? vm.withPairingAttempts(0, List.of())
+                : vm;
     }
 
     /** The long wait after a declined copy must not delay a new mirror or an escape from a disk. */

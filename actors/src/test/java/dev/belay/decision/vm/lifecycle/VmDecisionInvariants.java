@@ -107,7 +107,7 @@ public final class VmDecisionInvariants {
                 }
                 case VmEvent.PairGranted(_, var primary, var secondary, _) -> {
                     assertThat(
-                                    VmStateMachine.vmOf(state).isResizingDisks()
+                                    VmStateMachine.vmOf(state).isChangingHardware()
                                             && diskLender(previousState).isEmpty())
                             .as("no second disk copy may be created during a resize")
                             .isFalse();
@@ -242,6 +242,8 @@ public final class VmDecisionInvariants {
                     assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(previousEpoch);
                 }
                 case VmEvent.DiskGrowthEnded _ -> assertThat(upToDateServers(state)).hasSize(1);
+                case VmEvent.HotplugEnded _ ->
+                        assertThat(VmStateMachine.vmOf(state).mirror()).isEmpty();
                 case VmEvent.FailoverEnded(_, var report) -> {
                     assertThat(report.steps()).isNotEmpty();
                     boolean stopRequested =
