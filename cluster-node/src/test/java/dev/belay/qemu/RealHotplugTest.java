@@ -10,7 +10,10 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.ChangeMap;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
+import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -79,6 +82,56 @@ class RealHotplugTest {
             lab.enterLockstep(1);
             lab.failOver(1);
             lab.runInGuest("dd if=/dev/vdb bs=1M skip=20 count=1 iflag=direct | cmp - /tmp/data");
+        }
+    }
+
+    @Test
+    void nodeRestartDuringPlugLeavesNoEmptyFileAndLosesNoData() throws Exception {
+        try (var lab = new PairLab()) {
+            lab.start(lab.a, 1);
+            var files =
+                    ReplicaFiles.of(
+                            lab.a.settings.runDir(), lab.spec().name(), lab.replicaId(1).epoch());
+            var wanted = lab.spec().withDisks(List.of(PairLab.disk("root"), PairLab.disk("extra")));
+            var refused = wanted.withSlots(Map.of("disks[1]", 0));
+            var file = PairLab.diskFile(lab.a, "extra.raw");
+
+            // An earlier node process ended after it had created the file.
+            Files.write(file, new byte[0]);
+            Files.write(files.createdDiskMarker("extra"), new byte[0]);
+            assertThat(plug(lab, 1, refused).failure()).contains("disk 'extra'");
+            assertThat(file).doesNotExist();
+
+            // It ended after device_add, and the guest has used and ejected the disk.
+            Files.writeString(file, "acknowledged");
+            Files.write(files.createdDiskMarker("extra"), new byte[0]);
+            assertThat(plug(lab, 2, refused).failure()).contains("disk 'extra'");
+            assertThat(Files.readString(file)).startsWith("acknowledged");
+
+            // It ended before it had stored the result, and the guest has ejected a disk.
+            var both =
+                    wanted.withDisks(
+                            List.of(
+                                    PairLab.disk("root"),
+                                    PairLab.disk("extra"),
+                                    PairLab.disk("last")));
+            var added = plug(lab, 3, both);
+            var qmp = lab.qmp(lab.a, 1);
+            qmp.run("device_del", QmpClient.arguments().put("id", "vblk1"));
+            // A reset completes the removal, whatever the guest's kernel supports.
+            qmp.run("system_reset");
+            await().until(() ->
+                    !qmp.run("qom-list", QmpClient.arguments().put("path", "/machine/peripheral"))
+                            .findValuesAsText("name")
+                            .contains("vblk1"));
+            Files.delete(files.hotplugResult());
+            lab.a.simulateNodeRestart();
+            QemuLab.awaitResult(lab.a.hypervisor().replicas().reattach());
+            assertThat(
+                            await().ignoreExceptionsInstanceOf(HypervisorException.class)
+                                    .until(() -> plug(lab, 3, both), _ -> true))
+                    .isEqualTo(added);
+            assertThat(added.present()).isEqualTo(DeviceCounts.of(both));
         }
     }
 }

@@ -1,4 +1,5 @@
 package dev.belay.qemu.disk;
+import dev.belay.os.SparseFile;
 
 import static java.util.stream.Collectors.toMap;
 
@@ -259,10 +260,16 @@ public final class DiskCopyFiles {
         return isNew;
     }
 
-    /** Undoes {@link #createAddedDisk} for a new file that the guest never saw. */
-    public void deleteAddedDisk(VmName vm, DiskSpec disk) throws IOException {
-        paths.changeMap(vm, disk).delete();
-        Files.deleteIfExists(paths.diskFile(vm, disk));
+    /**
+     * Undoes {@link #createAddedDisk}. A file with data stays, because the guest may have used the
+     * disk and ejected it while the node process was down.
+     */
+    public void deleteAddedDiskIfEmpty(VmName vm, DiskSpec disk) throws IOException {
+        var file = paths.diskFile(vm, disk);
+        if (Files.notExists(file) || SparseFile.dataChunks(file, 1024 * QemuImg.MIB).isEmpty()) {
+            paths.changeMap(vm, disk).delete();
+            Files.deleteIfExists(file);
+        }
     }
 
     /**

@@ -26,7 +26,6 @@ final class AddedDisk implements Device {
     private final int index;
     private final DiskSpec disk;
     private final DiskCopyFiles files;
-    private boolean hasCreatedFile;
 
     AddedDisk(QemuSettings settings, Replica replica, PairQmp qmp, VmSpec wanted, int index) {
         this.settings = settings;
@@ -71,9 +70,8 @@ final class AddedDisk implements Device {
                         settings, replicaId.epoch(), wanted, index, replica.manifest().nbdPort());
         qmp.run("blockdev-add", localCopy);
         qmp.run("blockdev-add", QemuCommand.topNode(index, localCopy.path("node-name").asText()));
-        // From here on the guest may write, so no later attempt may take the file for unused.
-        hasCreatedFile = Files.deleteIfExists(createdMarker());
         new GuestDevices(qmp).add(deviceArgs());
+        Files.deleteIfExists(createdMarker());
     }
 
     @Override
@@ -88,8 +86,8 @@ final class AddedDisk implements Device {
             replica.changes().remove(files.paths().changeMap(replicaId.vm(), disk));
             saveDisks(replica.spec().disks().subList(0, index));
         }
-        if (hasCreatedFile || Files.exists(createdMarker())) {
-            files.deleteAddedDisk(replicaId.vm(), disk);
+        if (Files.exists(createdMarker())) {
+            files.deleteAddedDiskIfEmpty(replicaId.vm(), disk);
             Files.deleteIfExists(createdMarker());
         }
     }

@@ -58,14 +58,15 @@ public record DevicePlugger(
                         .hasUnmergedOverlays(spec.name(), replica.replicaId().epoch())) {
             throw new HypervisorException("It is still merging the overlays of a takeover.", false);
         }
+        var recorded = DeviceCounts.of(replica.spec());
         var failures = new ArrayList<String>();
         addInOrder(
-                        before.disks(),
+                        firstUnsettled(before.disks(), recorded.disks()),
                         spec.disks().size(),
                         index -> new AddedDisk(settings, replica, qmp, spec, index))
                 .ifPresent(failures::add);
         addInOrder(
-                        before.nics(),
+                        firstUnsettled(before.nics(), recorded.nics()),
                         spec.nics().size(),
                         index ->
                                 new AddedNic(
@@ -80,6 +81,14 @@ public record DevicePlugger(
                 .ifPresent(failures::add);
         return new Result(
                 request.attempt(), DeviceCounts.of(replica.spec()), String.join(" ", failures));
+    }
+
+    /**
+     * An earlier node process has added every recorded device but the last. The guest may have
+     * ejected one since, and undoing it would also drop the later ones from the manifest.
+     */
+    private static int firstUnsettled(int countBefore, int recordedCount) {
+        return Math.max(countBefore, recordedCount - 1);
     }
 
     /** Stops at the first device that fails, and returns why it did. */

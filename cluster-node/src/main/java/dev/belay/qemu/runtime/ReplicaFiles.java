@@ -116,7 +116,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("hotplug.json");
     }
 
-    /** Returns the marker of an added disk whose file is new, and which the guest has not seen. */
+    /** Returns the marker of an added disk whose file is new, until the guest has the disk. */
     public Path createdDiskMarker(String disk) {
         return dir.resolve("created-" + disk);
     }
