@@ -22,6 +22,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
@@ -48,6 +49,15 @@ public final class Samples {
     public static final Epoch EPOCH_7 = new Epoch(7);
     public static final Epoch EPOCH_8 = new Epoch(8);
     public static final int MEMORY_MIB = 1024;
+    public static final HealthCheck SSH_CHECK =
+            new HealthCheck(
+                    HealthCheck.Type.TCP,
+                    Optional.of(22),
+                    Optional.of("10.0.0.5"),
+                    60,
+                    300,
+                    true,
+                    3);
     public static final VmSpec SPEC = spec(WEB);
     public static final ReplicaId ALPHA_REPLICA = replicaId(EPOCH_7, ALPHA, INCARNATION_2);
     public static final ReplicaId BETA_REPLICA = replicaId(EPOCH_8, BETA, INCARNATION_1);

@@ -14,7 +14,7 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.CompleteDiskCopies;
-import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.lifecycle.DiskJobAdmission;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.DiskJobRecorder;
@@ -87,7 +87,7 @@ record BackupStarter(
         var refusal =
                 BackupParameters.unsupportedReason(spec)
                         .or(() -> BackupParameters.reasonToStopFirst(spec).filter(_ -> !isStopped))
-                        .or(() -> DiskJobConflicts.jobRejectionReason(state, reader.view()))
+                        .or(() -> DiskJobAdmission.rejectionReason(state, reader.view()))
                         .or(() ->
                                 Optional.of(CompleteDiskCopies.unavailableReason(state))
                                         .filter(_ -> diskCopies.isEmpty()))

@@ -11,7 +11,7 @@ import dev.belay.decision.backup.JobResults;
 import dev.belay.decision.backup.JobResults.Kind;
 import dev.belay.decision.backup.JobResults.Step;
 import dev.belay.decision.backup.NamedTarget;
-import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.lifecycle.DiskJobAdmission;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
@@ -164,7 +164,7 @@ final class JobRunner {
     private boolean isReadyForBackup(VmState.Present vm) {
         return CompleteDiskCopies.isWorthTrying(vm, node.reader().view())
                 && backups.isFree(vm)
-                && DiskJobConflicts.jobRejectionReason(vm, node.reader().view()).isEmpty();
+                && DiskJobAdmission.rejectionReason(vm, node.reader().view()).isEmpty();
     }
 
     private Optional<JobAttempt> run(DueWork work) throws InterruptedException {

@@ -1,7 +1,7 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.DiskJob;
-import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.lifecycle.DiskJobAdmission;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
@@ -62,7 +62,7 @@ record VerifyResource(ApiContext api) implements Resource {
     private Reply<Source<ProgressLine, ?>> startVerification(
             VmState.Present state, boolean repair, Optional<String> copyOn) {
         var refusal =
-                DiskJobConflicts.jobRejectionReason(state, api.reader().view())
+                DiskJobAdmission.rejectionReason(state, api.reader().view())
                         .or(() -> diskCopyRefusal(state));
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());

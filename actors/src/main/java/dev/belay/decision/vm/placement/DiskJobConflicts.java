@@ -19,6 +19,8 @@ import java.util.Optional;
  * another server, its disk lender. Every change to such a VM counts as failure handling.
  */
 public final class DiskJobConflicts {
+    public static final String HOTPLUG = "addition of devices";
+
     private DiskJobConflicts() {}
 
     /**
@@ -58,10 +60,12 @@ public final class DiskJobConflicts {
     }
 
     public static Optional<String> jobRejectionReason(VmState.Present state, ClusterView view) {
-        return plannedChangeName(state, view)
-                .map(change ->
-                        "The %s of VM '%s' is pending or in progress; try again when it has finished"
-                                .formatted(change, state.name()));
+        return plannedChangeName(state, view).map(change -> describeRejection(state, change));
+    }
+
+    public static String describeRejection(VmState.Present state, String change) {
+        return "The %s of VM '%s' is pending or in progress; try again when it has finished"
+                .formatted(change, state.name());
     }
 
     /** Returns the name of the planned change that is pending or in progress. */
@@ -77,7 +81,7 @@ public final class DiskJobConflicts {
             return Optional.of("disk resize");
         }
         if (vm.hotplug().isInProgress() || areDevicesWaitingForJobs(vm)) {
-            return Optional.of("addition of devices");
+            return Optional.of(HOTPLUG);
         }
         if (isMigrating(state, view)) {
             return Optional.of("migration");

@@ -23,7 +23,6 @@ import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.Hardware;
-import dev.belay.model.spec.HealthCheck;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
@@ -203,6 +202,12 @@ class HotplugsTest {
                 .get()
                 .asString()
                 .contains("addition of devices");
+        var betweenJobs = after(CONTEXT, requested, job, new VmInput.DiskJobFinished(job.job()));
+        assertThat(DiskJobAdmission.rejectionReason(betweenJobs, CONTEXT.view()))
+                .get()
+                .asString()
+                .contains("addition of devices");
+        assertThat(DiskJobAdmission.rejectionReason(MIRRORED, CONTEXT.view())).isEmpty();
         assertThat(DiskJobConflicts.jobRejectionReason(requested, CONTEXT.view())).isEmpty();
         assertThat(
                         DiskJobConflicts.jobRejectionReason(
@@ -297,17 +302,7 @@ class HotplugsTest {
 
     @Test
     void healthCheckOfNewNicTakesEffectWithIt() {
-        var checked =
-                LARGER.withHealthCheck(
-                        Optional.of(
-                                new HealthCheck(
-                                        HealthCheck.Type.TCP,
-                                        Optional.of(22),
-                                        Optional.of("10.0.0.5"),
-                                        60,
-                                        300,
-                                        true,
-                                        3)));
+        var checked = LARGER.withHealthCheck(Optional.of(Samples.SSH_CHECK));
 
         var done =
                 after(

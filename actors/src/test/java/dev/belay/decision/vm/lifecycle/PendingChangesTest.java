@@ -79,16 +79,7 @@ class PendingChangesTest {
                                 300,
                                 true,
                                 3));
-        var tcp =
-                Optional.of(
-                        new HealthCheck(
-                                HealthCheck.Type.TCP,
-                                Optional.of(22),
-                                Optional.of("10.0.0.5"),
-                                60,
-                                300,
-                                true,
-                                3));
+        var tcp = Optional.of(Samples.SSH_CHECK);
         var secondNic = new NicSpec("br1", "52:54:00:00:00:02", Optional.empty());
 
         for (var requested :
