@@ -3,8 +3,10 @@ package dev.belay.spec;
 import static java.util.stream.Collectors.joining;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.http.Json;
 import dev.belay.input.FieldReader;
+import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +32,24 @@ public record FieldChange(String field, Optional<String> from, Optional<String> 
     public static List<FieldChange> between(VmSpec before, VmSpec after) {
         return before.equals(after)
                 ? List.of()
-                : between(SpecFields.toJson(before), SpecFields.toJson(after));
+                : between(withoutKeptSlots(before, after), withoutKeptSlots(after, before));
+    }
+
+    /** A slot is a field only if it is not the default, which depends on the other devices. */
+    private static JsonNode withoutKeptSlots(VmSpec spec, VmSpec other) {
+        var fields = SpecFields.toJson(spec);
+        var others = Slots.devices(other);
+        for (var device : Slots.devices(spec)) {
+            if (others.stream()
+                            .anyMatch(same ->
+                                    device.isSameAs(same)
+                                            && same.slotIn(other) == device.slotIn(spec))
+                    && fields.path(device.listName()).path(device.index())
+                            instanceof ObjectNode node) {
+                node.remove("slot");
+            }
+        }
+        return fields;
     }
 
     public static List<FieldChange> between(JsonNode before, JsonNode after) {

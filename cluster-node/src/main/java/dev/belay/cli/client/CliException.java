@@ -45,6 +45,11 @@ public final class CliException extends RuntimeException {
                 .toList();
     }
 
+    /** Returns the same error in other words. */
+    public CliException withText(String newMessage, String newHint) {
+        return new CliException(newMessage, newHint, problemDetails);
+    }
+
     public String hint() {
         return hint;
     }

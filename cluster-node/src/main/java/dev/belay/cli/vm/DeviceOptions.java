@@ -1,5 +1,7 @@
 package dev.belay.cli.vm;
 
+import static java.util.stream.Collectors.joining;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient.Content;
@@ -7,6 +9,7 @@ import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import dev.belay.input.Amounts;
+import dev.belay.model.FieldError;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -20,6 +23,7 @@ import picocli.CommandLine.Option;
 /** The options of {@code belay vm change} for disks and NICs. */
 final class DeviceOptions {
     private static final Pattern NETWORK = Pattern.compile("(?:([0-9])=)?([^:]*)(?::(.*))?");
+    private static final Pattern DEVICE_FIELD = Pattern.compile("(disks|nics)(\\[.*)?");
 
     @Option(
             names = "--disk",
@@ -88,6 +92,37 @@ final class DeviceOptions {
             }
         }
         return Content.json(fields);
+    }
+
+    /** Rewords the API's refusal of the fields from {@link #addTo}, which the user never typed. */
+    CliException withOptionNames(CliException refusal) {
+        var faults = refusal.faults();
+        if (faults.isEmpty() || !faults.stream().allMatch(fault -> optionOf(fault).isPresent())) {
+            return refusal;
+        }
+        return refusal.withText(
+                faults.stream()
+                        .map(fault -> optionOf(fault).orElseThrow() + ": " + fault.reason())
+                        .collect(joining("; ", "", ". Nothing was changed.")),
+                "See: belay vm change --help");
+    }
+
+    private Optional<String> optionOf(FieldError fault) {
+        var field = DEVICE_FIELD.matcher(fault.field());
+        if (!field.matches()) {
+            return Optional.empty();
+        }
+        boolean isDisk = field.group(1).equals("disks");
+        var values =
+                isDisk
+                        ? diskSizes.entrySet().stream()
+                                .map(disk -> disk.getKey() + "=" + disk.getValue())
+                                .toList()
+                        : networks;
+        // Later checks count the VM's devices instead, so an index is not always an option's.
+        var value = values.size() == 1 ? " " + values.getFirst() : "";
+        return Optional.of((isDisk ? "--disk" : "--network") + value)
+                .filter(_ -> !values.isEmpty());
     }
 
     /** A number alone would mean MiB here, but bytes or GiB in other tools. */

@@ -3,6 +3,7 @@ package dev.belay.cli.vm;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ChangeList;
 import dev.belay.cli.common.Session;
 import java.util.Map;
@@ -186,8 +187,14 @@ final class VmChangeCommand extends VmSubcommand {
             var path =
                     override.addTo(
                             name.map(ApiPaths::vm).orElse("/vms") + (dryRun ? "?dryRun=true" : ""));
-            var response =
-                    session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
+            ApiClient.Response response;
+            try {
+                response =
+                        session.client()
+                                .send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
+            } catch (CliException e) {
+                throw devices.withOptionNames(e);
+            }
             if (dryRun) {
                 var lines = ChangeList.linesOfPreview(response.body());
                 session.reportWarnings(response.body());

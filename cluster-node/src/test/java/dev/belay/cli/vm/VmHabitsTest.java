@@ -13,6 +13,8 @@ import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.Slots;
+import dev.belay.spec.FieldChange;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,6 +82,35 @@ class VmHabitsTest {
                         tuple("root", 1024, DiskBus.SATA), tuple("data", 3072, DiskBus.SATA));
         assertThat(cli.run("vm change web --disk dat=+1G")).isEqualTo(1);
         assertThat(cli.run("vm change web --disk data=+5")).isEqualTo(1);
+    }
+
+    @Test
+    void errorsNameOptionInsteadOfJsonField() {
+        assertThat(cli.run("vm change web --disk root=lots")).isEqualTo(1);
+        assertThat(cli.err()).contains("--disk root=lots: ").doesNotContain("sizeMiB", "openapi");
+
+        assertThat(cli.run("vm change web --network br0:5000")).isEqualTo(1);
+        assertThat(cli.err()).contains("--network br0:5000: ").doesNotContain("nics");
+    }
+
+    @Test
+    void pendingRemovalShowsNoSlotOfDeviceThatStays() {
+        cli.output("vm change web --disk data=1G");
+        var both = web().requestedSpec();
+        var onlySecond =
+                Slots.withSlotsOf(
+                        both,
+                        both.withDisks(
+                                both.disks().stream()
+                                        .filter(disk -> !disk.name().equals("root"))
+                                        .toList()));
+
+        assertThat(FieldChange.between(both, onlySecond))
+                .map(FieldChange::field)
+                .containsExactly("disks[root]");
+        assertThat(FieldChange.between(both, onlySecond.withSlots(Map.of("disks[0]", 3))))
+                .map(FieldChange::field)
+                .contains("disks[data].slot");
     }
 
     @Test
