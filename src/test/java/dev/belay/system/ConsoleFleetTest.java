@@ -148,6 +148,9 @@ class ConsoleFleetTest {
         browser.awaitText("dl", "(pending), 42 MiB");
         browser.saveScreenshots("pending");
         browser.openTab("devices");
+        browser.click("Add disk…");
+        browser.awaitText("dialog[open]", "can take this without a reboot");
+        browser.click("Cancel");
         browser.openAndSubmitDialog("Add NIC");
         browser.awaitText("dialog[open]", "gets this without a reboot", "waits for its next start");
         browser.saveScreenshots("hotplug");

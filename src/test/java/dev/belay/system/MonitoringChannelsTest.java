@@ -128,16 +128,7 @@ class MonitoringChannelsTest {
         try (var browser = new Browser(directory)) {
             browser.emulateDisplay(Browser.DESKTOP_WIDTH, "light");
             browser.open(lab.apiUri("bravo").resolve("/#/admin"));
-            browser.submitDialogAndAwaitClose(
-                    "Add SNMP v2c",
-                    "name",
-                    "v2",
-                    "server",
-                    host,
-                    "port",
-                    "" + SNMP_PORT,
-                    "community",
-                    "plant");
+
             browser.submitDialogAndAwaitClose(
                     "Add SNMP v3",
                     "name",
@@ -154,6 +145,20 @@ class MonitoringChannelsTest {
                     "privacy-secret",
                     "engineId",
                     ENGINE_ID);
+            browser.awaitText("#alerts", "Edit channel");
+            browser.openAndSubmitDialog("Edit channel", "password", "another-secret");
+            browser.awaitText("dialog[open]", "also needs the privacy password");
+            browser.click("Cancel");
+            browser.submitDialogAndAwaitClose(
+                    "Add SNMP v2c",
+                    "name",
+                    "v2",
+                    "server",
+                    host,
+                    "port",
+                    "" + SNMP_PORT,
+                    "community",
+                    "plant");
             browser.click("Add syslog…");
             browser.fill("name", "logs");
             browser.fill("server", host);

@@ -61,8 +61,8 @@ const snmpForm = (isVersion3, now) => form(`an SNMP ${isVersion3 ? 'v3' : 'v2c'}
     { label: 'User', name: 'user', now: now?.user, isRequired: true },
     { label: 'Authentication', name: 'authentication', now: now?.authentication, choices: () => plain(['sha256', 'sha512', 'sha1']) },
     { label: 'Password', name: 'password', type: 'password', isRequired: !now, placeholder: now ? 'needed again for a new receiver or user' : '' },
-    { label: 'Privacy password (AES)', name: 'privacyPassword', type: 'password', placeholder: now ? 'needed again with a new password' : 'no encryption' },
-    { label: 'Engine ID', name: 'engineId', now: now?.engineId, placeholder: 'random' },
+    { label: 'Privacy password (AES)', name: 'privacyPassword', type: 'password', placeholder: now?.encrypted ? 'needed again with a new password' : 'no encryption' },
+    { label: 'Engine ID', name: 'engineId', now: now?.engineId, placeholder: now ? 'unchanged' : 'random' },
   ] : [{ label: 'Community', name: 'community', type: 'password', isRequired: !now, placeholder: now ? 'needed again for a new receiver' : '' }]),
 ], now, 'snmp');
 

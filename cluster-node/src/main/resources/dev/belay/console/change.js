@@ -27,7 +27,7 @@ export function change(/** @type {Vm} */ { name, state, cpus, maxCpus, hotplug =
   ];
   return button('Edit', {
     title: `Edit ${name}`, label: 'Save', method: 'PATCH', path: `vms/${name}`, inputs, result: changeResult,
-    text: adopted ? 'Memory and CPUs are set in libvirt.' : state === 'Stopped' ? 'The YAML tab has all other settings.' : `${maxCpus && !pending.some(({ field }) => field === 'maxCpus') ? `Up to ${maxCpus} CPUs can be added at once. Other hardware changes` : 'Hardware changes'} take effect at the next start or reboot.`,
+    text: adopted ? 'Memory and CPUs are set in libvirt.' : state === 'Stopped' ? 'The YAML tab has all other settings.' : `${maxCpus || pending.some(({ field }) => field === 'maxCpus') ? 'More CPUs are added at once, up to the maximum with which the VM started. A second server then has to catch up before it protects the VM again. Other hardware changes' : 'Hardware changes'} take effect at the next start or reboot.`,
     body: (values) => Object.fromEntries(inputs.filter((input) => values[input.name] !== input.now)
       .map((input) => [input.name, input.isList ? split(values[input.name]) : values[input.name]])),
   });

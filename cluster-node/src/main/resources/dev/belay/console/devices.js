@@ -22,7 +22,7 @@ export const devices = (vm, me) => {
   const canChange = mayOrder(me) && !vm.adopted;
   const hint = vm.adopted
     ? 'To change devices, shut down the VM and edit it in libvirt. Then use More, Reload from libvirt in the console of that server.'
-    : "A mirrored disk's size, an ISO, and a NIC's bridge and VLAN change at once. New NICs and empty VirtIO disks need no reboot either. Other changes wait for the next start or reboot.";
+    : "A mirrored disk's size, an ISO, and a NIC's bridge and VLAN change at once. Most VMs also take new NICs and empty VirtIO disks without a reboot. Other changes wait for the next start or reboot.";
   return html`<section id="devices"><h2>Devices</h2>
     ${items([
     ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}${pendingMark(vm, `disks[${disk.name}]`)}`,
@@ -100,19 +100,14 @@ const changeNic = (/** @type {Vm} */ shown, /** @type {Nic} */ old) => html`
   }))}
   ${edit(shown, 'Remove NIC', { title: `Remove NIC ${old.mac}?`, isDangerous: true }, (vm) => ({ nics: vm.nics.filter((nic) => nic.mac !== old.mac) }))}`;
 
-/** @type {(vm: Vm, kinds: string) => string} */
-const additionHint = (vm, kinds) => {
-  const { state, firmware, hotplug, secondary } = vm;
-  if (state === 'Stopped') return 'This takes effect at the next start.';
-  if (pendingMark(vm, 'hotplug', 'firmware')) return 'After saving, you see whether this needs a reboot.';
-  return firmware === 'BIOS' || hotplug
-    ? `${kinds} is added while the VM runs.${secondary ? ' The VM is then not protected until its second server has caught up.' : ''}`
-    : 'This takes effect at the next start or reboot. To add devices without one in future, turn that on under Edit.';
-};
+/** Only the cluster knows whether the running guest can take a device. @type {(vm: Vm) => string} */
+const additionHint = ({ state, secondary }) => (state === 'Stopped'
+  ? 'This takes effect at the next start.'
+  : `If the VM can take this without a reboot, it gets it at once${secondary ? ', and is then not protected until its second server has caught up' : ''}. Otherwise it waits for the next start or reboot.`);
 
 const additions = (/** @type {Vm} */ shown) => html`<p class="actions">
   ${edit(shown, 'Add disk', {
-    text: shown.disks.some((disk) => disk.kind === 'MIRRORED') ? additionHint(shown, 'A new, empty VirtIO disk') : 'This takes effect at the next start or reboot.',
+    text: additionHint(shown),
     inputs: [
       { label: 'Name (that of a detached disk reattaches it)', name: 'name', placeholder: 'such as data', isRequired: true },
       { label: 'Size (a reattached disk grows to it)', name: 'sizeMiB', placeholder: 'such as 20G' },
@@ -126,4 +121,4 @@ const additions = (/** @type {Vm} */ shown) => html`<p class="actions">
       { label: 'ISO', name: 'image', choices: () => [['', 'None'], ...plain(imageNames(true))] },
     ],
   }, (vm, values) => ({ cdroms: [...vm.cdroms, values] }))}
-  ${edit(shown, 'Add NIC', { text: additionHint(shown, 'The NIC'), inputs: nicInputs({ model: shown.nics[0]?.model }) }, (vm, values) => ({ nics: [...vm.nics, values] }))}</p>`;
+  ${edit(shown, 'Add NIC', { text: additionHint(shown), inputs: nicInputs({ model: shown.nics[0]?.model }) }, (vm, values) => ({ nics: [...vm.nics, values] }))}</p>`;

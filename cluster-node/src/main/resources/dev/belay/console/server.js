@@ -20,14 +20,20 @@ export const needs = (name) => ({ server: `servers/${encodeURIComponent(name)}` 
 export function view({ overview: { nodes, vms }, me, server, name }) {
   if (!server) return headline('quiet', '?', `Server ${name} not found`, nothing);
   const isUp = server.state === 'up';
+  const hasFault = server.components.some((part) => ['DEGRADED', 'FAILED'].includes(part.health));
   return html`
     ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance mode', fencing: 'being fenced', 'out-of-reach': 'unreachable' }[server.state] ?? server.state}`, explain(server.explanation))}
     <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it fails?</a>`} ${operatesAllVms(me) ? orders(server, me.role === 'ADMIN') : nothing}</p>
+    ${hasFault ? components(server) : nothing}
     ${server.role === 'server' ? map(nodes, vms.filter((vm) => vm.primary === name || vm.secondary === name)) : nothing}
     ${server.role === 'server' ? html`<h2>Disk space</h2><div>${diskSpace(name)}</div>${load(`servers/${name}`)}` : nothing}
-    ${server.components.length ? html`<h2>Components</h2>
-      <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>
-        <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase().replace('_', ' ').replace(/^(raid|zfs)/, (word) => word.toUpperCase())} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${explain(part.why)}</small></li>`)}</ul>` : nothing}`;
+    ${hasFault ? nothing : components(server)}`;
+}
+
+function components(server) {
+  return server.components.length ? html`<h2>Components</h2>
+    <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>
+      <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase().replace('_', ' ').replace(/^(raid|zfs)/, (word) => word.toUpperCase())} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${explain(part.why)}</small></li>`)}</ul>` : nothing;
 }
 
 function orders({ name, role, state, needed, maintenance }, isAdmin) {
