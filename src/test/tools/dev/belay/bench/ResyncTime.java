@@ -3,7 +3,6 @@ package dev.belay.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
-import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
@@ -61,21 +60,10 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
     }
 
     static ObjectNode spec(String address, int gib) {
-        var spec =
-                Mappers.PLAIN
-                        .createObjectNode()
-                        .put("name", RestartTestbed.VM_NAME)
-                        .put("memoryMiB", 128)
-                        .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
-                        .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
-                        .put(
-                                "commandLine",
-                                "%s belay.shell=10 belay.ip=%s/24"
-                                        .formatted(TestVm.KERNEL_OPTIONS, address));
+        var spec = TestVm.disklessSpec(RestartTestbed.VM_NAME, address, "belay.shell=10");
         var disks = spec.putArray("disks");
         disks.addObject().put("name", "root").put("kind", "mirrored").put("sizeMiB", 64);
         disks.addObject().put("name", "data").put("kind", "mirrored").put("sizeMiB", gib * 1024);
-        spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
         return spec;
     }
 

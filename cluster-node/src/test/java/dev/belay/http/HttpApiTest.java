@@ -87,15 +87,7 @@ class HttpApiTest {
         Collections.addAll(expectedFields, "vapic", "cpu", "uuid", "rng");
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
-                .filter(name ->
-                        !List.of(
-                                        "spec",
-                                        "pending",
-                                        "adding",
-                                        "declined",
-                                        "healthState",
-                                        "standbyOf")
-                                .contains(name))
+                .filter(name -> !OpenApiTest.NOT_ALWAYS_IN_VM.contains(name))
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))
                 .containsExactlyInAnyOrderElementsOf(expectedFields)

@@ -75,6 +75,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks that the OpenAPI document matches the code. */
 class OpenApiTest {
+    /** The parts of a VmView that a response omits when they are not set, or inlines. */
+    static final List<String> NOT_ALWAYS_IN_VM =
+            List.of("spec", "pending", "adding", "declined", "healthState", "standbyOf");
+
     private static TestNode node;
     private static JsonNode document;
 
@@ -254,15 +258,7 @@ class OpenApiTest {
         var spec = SpecFields.toJson(VmSpec.of(new VmName("web"), 64));
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
-                        .filter(component ->
-                                !List.of(
-                                                "spec",
-                                                "pending",
-                                                "adding",
-                                                "declined",
-                                                "healthState",
-                                                "standbyOf")
-                                        .contains(WireNames.of(component)))
+                        .filter(component -> !NOT_ALWAYS_IN_VM.contains(WireNames.of(component)))
                         .toList();
 
         assertThat(Stream.of(VmView.class.getRecordComponents()).map(WireNames::of))
