@@ -639,8 +639,13 @@ class RealDiskCopyFilesTest {
                         false);
         var spec = VmSpec.of(newVmName, 64).withDisks(List.of(ROOT_DISK));
         var firstEpoch = new Epoch(1);
-        diskCopies.prepareForStart(
-                spec, firstEpoch, DiskHistory.NONE.withDisksInheritedFrom(VM, orphanedDisks));
+        var history = DiskHistory.NONE.withDisksInheritedFrom(VM, orphanedDisks);
+        if (directoryName.equals("web")) {
+            assertThatThrownBy(() -> diskCopies.prepareForStart(spec, firstEpoch, history))
+                    .hasMessageContaining("'web' is using the disks");
+            OpenCopy.supersede(copiesRoot.resolve("web"));
+        }
+        diskCopies.prepareForStart(spec, firstEpoch, history);
         assertThat(readByte(diskCopies.paths().diskFile(newVmName, ROOT_DISK), 0)).isEqualTo(65);
         assertThat(copiesRoot.toFile().list()).containsExactly("shop");
         // The disks now belong to the new VM, and use its epochs.
