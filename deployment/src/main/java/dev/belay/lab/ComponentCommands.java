@@ -32,7 +32,7 @@ final class ComponentCommands {
                 names = "--how",
                 paramLabel = "MODE",
                 description = {
-                    "Disk failure mode: error (default; all I/O fails), hang (writes block), full, read-only or slow (5 writes per second).",
+                    "Disk failure mode: error (default; all I/O fails), hang (reads and writes block), full, read-only or slow (5 writes per second).",
                     "Uplink failure mode: carrier (default; link down) or silent (all packets are dropped).",
                     "Link failure mode: lossy (default; 1 in 10 packets is dropped), congested (50 Mbit/s with a 400 ms queue) or distant (500 ms round trip)."
                 })

@@ -12,7 +12,7 @@ import java.util.Optional;
 public enum ComponentFault {
     /** Every read and write fails immediately. */
     DISK_ERROR(Component.DISK, "error"),
-    /** Writes block, but reads succeed. */
+    /** Writes block, and so do the node's uncached reads. */
     DISK_HANG(Component.DISK, "hang"),
     /** New blocks cannot be allocated, but existing blocks can be overwritten. */
     DISK_FULL(Component.DISK, "full"),

@@ -59,10 +59,13 @@ final class ComponentFaultInjector {
     private void inject(String node, ComponentFault fault) {
         switch (fault) {
             case DISK_ERROR -> disks.shutDownFileSystem(node);
-            case DISK_HANG -> disks.freeze(node);
+            case DISK_HANG -> {
+                disks.freeze(node);
+                blockReads(node);
+            }
             case DISK_FULL -> disks.fill(node);
             case DISK_READ_ONLY -> disks.makeReadOnly(node);
-            case DISK_SLOW -> new DiskThrottle(lab, node).apply();
+            case DISK_SLOW -> new DiskThrottle(lab, node).apply(DiskThrottle.Limit.SLOW_WRITES);
             case LINK_LOSSY -> network().addPacketLoss(lab.state().node(node));
             case LINK_CONGESTED -> {
                 new SlowLink(lab, node).insert(Duration.ZERO, CONGESTED_MBPS);
@@ -72,6 +75,12 @@ final class ComponentFaultInjector {
                     new SlowLink(lab, node).insert(DISTANT_ONE_WAY_DELAY, DISTANT_MBPS);
             case UPLINK_CARRIER -> network().takeUplinkDown(lab.state().node(node));
             case UPLINK_SILENT -> network().blackholeUplink(lab.state().node(node));
+        }
+    }
+
+    private void blockReads(String node) {
+        if (DiskThrottle.isAvailable()) {
+            new DiskThrottle(lab, node).apply(DiskThrottle.Limit.BLOCKED_READS);
         }
     }
 
@@ -95,7 +104,16 @@ final class ComponentFaultInjector {
     private void clear(String node, ComponentFault fault) {
         switch (fault) {
             case DISK_ERROR, DISK_READ_ONLY -> disks.drive(node).repair();
-            case DISK_HANG -> disks.thaw(node);
+            case DISK_HANG -> {
+                var throttle = new DiskThrottle(lab, node);
+                // A process that waits for the frozen disk may not leave its control group.
+                try {
+                    throttle.liftLimits();
+                } finally {
+                    disks.thaw(node);
+                }
+                throttle.remove();
+            }
             case DISK_FULL -> disks.removeFiller(node);
             case DISK_SLOW -> new DiskThrottle(lab, node).remove();
             case LINK_LOSSY -> network().removePacketLoss(lab.state().node(node));
@@ -152,11 +170,16 @@ final class ComponentFaultInjector {
         }
     }
 
-    /** Applies a slow disk to a newly started node, whose processes do not inherit the limit. */
+    /**
+     * Applies a slow or hung disk to a newly started node, whose processes do not inherit the
+     * limit.
+     */
     void reinjectAfterLaunch(String node) {
         synchronized (lab.faultMarkers(node).lockFor(Component.DISK)) {
             if (hasFault(node, ComponentFault.DISK_SLOW)) {
                 inject(node, ComponentFault.DISK_SLOW);
+            } else if (hasFault(node, ComponentFault.DISK_HANG)) {
+                blockReads(node);
             }
         }
     }

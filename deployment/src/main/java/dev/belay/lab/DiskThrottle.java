@@ -10,11 +10,26 @@ import java.util.HashSet;
 import java.util.List;
 
 /**
- * Limits the writes of a lab node to its VM disk. The node's processes move to a control group
- * (version 1 or 2), which is named after their namespace and exists only as long as the limit.
+ * Limits a lab node's access to its VM disk. The node's processes move to a control group (version
+ * 1 or 2), which is named after their namespace and exists only as long as the limit.
  */
 final class DiskThrottle {
-    private static final int WRITES_PER_SECOND = 5;
+    enum Limit {
+        SLOW_WRITES("write_iops_device", "wiops", 5),
+        /** A sector then takes minutes, and a page half an hour. */
+        BLOCKED_READS("read_bps_device", "rbps", 2);
+
+        private final String fileName;
+        private final String prefix;
+        private final int perSecond;
+
+        Limit(String v1Name, String v2Name, int perSecond) {
+            this.fileName = IS_V1 ? "blkio.throttle." + v1Name : "io.max";
+            this.prefix = IS_V1 ? " " : " " + v2Name + "=";
+            this.perSecond = perSecond;
+        }
+    }
+
     private static final Duration REMOVAL_TIMEOUT = Duration.ofSeconds(30);
     private static final String MEMBERS_FILE = "cgroup.procs";
     private static final Path V1_ROOT = Path.of("/sys/fs/cgroup/blkio");
@@ -24,19 +39,24 @@ final class DiskThrottle {
     private final LabHandle lab;
     private final String node;
     private final Path group;
-    private final Path limitFile;
+
     private final Path previousGroupFile;
 
     DiskThrottle(LabHandle lab, String node) {
         this.lab = lab;
         this.node = node;
         this.group = ROOT.resolve(LabPlan.namespace(lab.name(), node));
-        this.limitFile = group.resolve(IS_V1 ? "blkio.throttle.write_iops_device" : "io.max");
+
         this.previousGroupFile = lab.files(node).directory().resolve("previous-cgroup");
     }
 
+    /** Returns false in a container, for example, whose control groups are read-only. */
+    static boolean isAvailable() {
+        return Files.isWritable(ROOT.resolve(MEMBERS_FILE));
+    }
+
     /** Limits the node's current processes and their future children. */
-    void apply() {
+    void apply(Limit limit) {
         var device = Shell.run("mountpoint", "-d", lab.disks().mountPoint(node).toString()).strip();
         try {
             if (!IS_V1) {
@@ -46,7 +66,7 @@ final class DiskThrottle {
                 Files.writeString(previousGroupFile, currentGroup());
                 Files.createDirectory(group);
             }
-            write(limitFile, device + (IS_V1 ? " " : " wiops=") + WRITES_PER_SECOND);
+            write(group.resolve(limit.fileName), device + limit.prefix + limit.perSecond);
             // Repeat, because a process may fork before it is moved.
             var pids = new HashSet<String>();
             while (pids.addAll(pidsOutsideGroup())) {
@@ -57,7 +77,9 @@ final class DiskThrottle {
             }
         } catch (IOException e) {
             throw new LabException(
-                    "a slow disk requires writable control groups with I/O throttling: " + e, e);
+                    "a slow or hung disk requires writable control groups with I/O throttling: "
+                            + e,
+                    e);
         }
     }
 
@@ -94,12 +116,8 @@ final class DiskThrottle {
 
     private boolean tryRemove() {
         try {
-            // Lift the limit first, because a killed process stays until its writes complete.
-            if (Files.exists(limitFile)) {
-                for (var limit : Files.readAllLines(limitFile)) {
-                    write(limitFile, limit.split(" ", 2)[0] + (IS_V1 ? " 0" : " wiops=max"));
-                }
-            }
+            // Lift the limit first, because a killed process stays until its requests complete.
+            liftAll();
             var previous =
                     Files.exists(previousGroupFile) ? Files.readString(previousGroupFile) : "";
             for (var pid : members()) {
@@ -113,6 +131,27 @@ final class DiskThrottle {
             return true;
         } catch (IOException _) {
             return !Files.exists(group);
+        }
+    }
+
+    void liftLimits() {
+        try {
+            liftAll();
+        } catch (IOException e) {
+            throw new LabException("cannot lift the limits of the control group " + group, e);
+        }
+    }
+
+    private void liftAll() throws IOException {
+        for (var limit : Limit.values()) {
+            lift(limit);
+        }
+    }
+
+    private void lift(Limit limit) throws IOException {
+        var file = group.resolve(limit.fileName);
+        for (var line : Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
+            write(file, line.split(" ", 2)[0] + limit.prefix + (IS_V1 ? "0" : "max"));
         }
     }
 

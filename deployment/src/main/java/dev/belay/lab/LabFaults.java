@@ -216,6 +216,7 @@ record LabFaults(LabHandle lab) {
             var nodes = lab.nodes().stream().filter(node -> !lab.isPoweredOn(node)).toList();
             nodes.forEach(this::prepareBoot);
             lab.launchTogether(nodes);
+            nodes.forEach(new ComponentFaultInjector(lab)::reinjectAfterLaunch);
         }
     }
 

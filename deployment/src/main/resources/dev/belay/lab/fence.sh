@@ -13,17 +13,27 @@ done
 
 running() { ip netns pids "$namespace" 2>/dev/null; }
 
+# A node sees neither the other nodes' disks nor the control groups.
+release_disk() { # <a process of the victim>
+  nsenter --target "$1" --mount fsfreeze --unfreeze "$folder/../disks/${folder##*/}"
+  # shellcheck disable=SC2016 # the inner shell expands these
+  unshare --mount sh -c '
+    if mount -t cgroup -o blkio lab /sys/fs/cgroup; then file=blkio.throttle.read_bps_device unlimited=0
+    else mount -t cgroup2 lab /sys/fs/cgroup; file=io.max unlimited=rbps=max; fi
+    read -r device _ <"/sys/fs/cgroup/$0/$file" && echo "$device $unlimited" >"/sys/fs/cgroup/$0/$file"' "$namespace"
+}
+
 # As `lab kill` does it: the cables first, so that nobody hears last words; then everything at once.
 power_off() {
   ip -n "$namespace" link set dev cl0 down 2>/dev/null
   ip -n "$namespace" link set dev cl1 down 2>/dev/null
   ip -n "$namespace" link set dev up0 down 2>/dev/null
-  local pids
+  local pid pids
   while pids=$(running) && [ -n "$pids" ]; do
     # shellcheck disable=SC2086 # one word per process
     kill -KILL $pids 2>/dev/null
     # Who waits for a disk that hangs does not die before it answers.
-    fsfreeze --unfreeze "$folder/../disks/${folder##*/}" 2>/dev/null
+    for pid in $(running); do release_disk "$pid" 2>/dev/null; done
   done
   : >"$folder/off"
 }

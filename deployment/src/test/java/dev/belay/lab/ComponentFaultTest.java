@@ -78,17 +78,41 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
             var pendingWrite = writeAsync(channel);
             assertThat(pendingWrite).failsWithin(MIN_BLOCKED_TIME);
-            assertThat(
-                            channel.read(
-                                    ByteBuffer.allocateDirect(2 * BLOCK_SIZE)
-                                            .alignedSlice(BLOCK_SIZE),
-                                    0))
-                    .isPositive();
-            assertThat(pendingWrite).isNotDone();
 
             lab.repair("alpha", Component.DISK);
 
             assertThat(pendingWrite).succeedsWithin(TIMEOUT);
+        }
+    }
+
+    @Test
+    void readByNodeFromHungDiskBlocksUntilRepair() throws IOException {
+        try (var lab = Lab.up(options(LAB_NAME));
+                var channel = openTestFile(lab)) {
+            writeBlock(channel, 0, 'a');
+            var reader =
+                    new ProcessBuilder(
+                                    "ip",
+                                    "netns",
+                                    "exec",
+                                    lab.namespace("alpha"),
+                                    "sh",
+                                    "-c",
+                                    "echo ready; read -r go; dd if=\"$0\" of=/dev/null bs=4k count=1 iflag=direct,noatime",
+                                    testFile(lab).toString())
+                            .start();
+            assertThat(reader.inputReader().readLine()).isEqualTo("ready");
+
+            lab.injectFault("alpha", ComponentFault.DISK_HANG);
+            reader.getOutputStream().close();
+
+            assertThat(reader.onExit().copy()).failsWithin(MIN_BLOCKED_TIME);
+
+            lab.repair("alpha", Component.DISK);
+
+            assertThat(reader.onExit().thenApply(Process::exitValue))
+                    .succeedsWithin(TIMEOUT)
+                    .isEqualTo(0);
         }
     }
 

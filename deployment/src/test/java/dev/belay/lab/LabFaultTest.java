@@ -305,10 +305,31 @@ class LabFaultTest extends FakeNodeLabFixture {
     }
 
     @Test
-    void fenceAgentKillsProcessBlockedOnHungDisk() {
+    void fenceAgentKillsProcessBlockedOnHungDisk() throws IOException {
         try (var lab = Lab.up(options(LAB_NAME).withFenceAgents(FenceBehavior.WORKS))) {
+            var file = lab.disksDirectory("alpha").resolve("unread").toString();
+            Shell.run("dd", "if=/dev/urandom", "of=" + file, "bs=4k", "count=1", "oflag=direct");
+            var reader =
+                    new ProcessBuilder(
+                                    "ip",
+                                    "netns",
+                                    "exec",
+                                    lab.namespace("alpha"),
+                                    "sh",
+                                    "-c",
+                                    "echo ready; read -r go; exec dd if=\"$0\" of=/dev/null bs=4k iflag=direct,noatime",
+                                    file)
+                            .start();
+            assertThat(reader.inputReader().readLine()).isEqualTo("ready");
             lab.injectFault("alpha", ComponentFault.DISK_HANG);
+            reader.getOutputStream().close();
             blockProcessOnDisk(lab);
+            awaitCondition(() ->
+                    new NodeProcesses(lab.namespace("alpha"))
+                            .listProcesses().stream()
+                                    .anyMatch(process ->
+                                            process.pid() == reader.pid()
+                                                    && process.state() == 'D'));
 
             assertThat(runFenceAgent(lab, "alpha", "off")).isZero();
 
