@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
 
 /** Records every line of a QMP session. */
 public interface QmpRecorder {
@@ -17,14 +18,16 @@ public interface QmpRecorder {
 
     /**
      * Returns a recorder that appends one {@code {"sent":…}} or {@code {"received":…}} object per
-     * line to the file. Tests can replay such a file.
+     * line to the file, with its time in {@code at}. Tests can replay such a file.
      */
     static QmpRecorder toFile(Path file) {
         return (isSent, json) -> {
             try {
                 Files.writeString(
                         file,
-                        "{\"" + (isSent ? "sent" : "received") + "\":" + json.strip() + "}\n",
+                        "{\"at\":\"%s\",\"%s\":%s}\n"
+                                .formatted(
+                                        Instant.now(), isSent ? "sent" : "received", json.strip()),
                         StandardOpenOption.CREATE,
                         StandardOpenOption.APPEND);
             } catch (IOException e) {

@@ -264,6 +264,9 @@ class QmpClientTest {
             Await.result(client.execute("query-status", TIMEOUT));
             server.completion().get(20, TimeUnit.SECONDS);
         }
-        assertThat(Files.readAllLines(file)).isEqualTo(script);
+        assertThat(Files.readAllLines(file))
+                .allMatch(line -> line.startsWith("{\"at\":\"2"))
+                .map(line -> "{" + line.substring(line.indexOf(',') + 1))
+                .isEqualTo(script);
     }
 }
