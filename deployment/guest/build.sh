@@ -56,6 +56,7 @@ assemble() {
   add_busybox "$root"
   gcc -std=gnu17 -Os -Wall -Wextra -Werror -static -s -o "$root/bin/guestd" "$here/guestd.c"
   gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -s -o "$root/bin/memload" "$here/memload.c"
+  gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -s -o "$root/bin/diskload" "$here/diskload.c"
   install -m 755 "$here/init" "$root/init"
   add_modules "$root"
   add_programs "$root" usr/sbin/mke2fs
@@ -74,4 +75,4 @@ fetch() {
   make_current "$belay_staging/guest" guest
 }
 
-cached "guest-$(cat "$here"/{build.sh,initramfs.sh,init,guestd.c,memload.c} | sha256sum | cut -c 1-12)" "the test guest" "$@"
+cached "guest-$(cat "$here"/{build.sh,initramfs.sh,init,guestd.c,memload.c,diskload.c} | sha256sum | cut -c 1-12)" "the test guest" "$@"

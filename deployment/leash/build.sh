@@ -22,6 +22,9 @@ main() {
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-tpm.so" "$here/tpm.c"
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-deltas.so" "$here/deltas.c"
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -U_FORTIFY_SOURCE -o "$belay_staging/belay-header.so" "$here/header.c"
+    # With this name, the preloaded library also satisfies the dependency of QEMU's module.
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -pthread -Wl,-soname,libblkio.so.1 \
+      -o "$belay_staging/belay-ring.so" "$here/ring.c"
     # With builtins, the replacement for memcpy could be compiled into a call to itself.
     gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -fno-builtin -U_FORTIFY_SOURCE \
       -o "$belay_staging/belay-pages.so" "$here/pages.c"

@@ -14,7 +14,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 needed=11.1
-recipe=qemu-$(tested_series qemu)-7 # the last number counts changes to this recipe
+recipe=qemu-$(tested_series qemu)-8 # the last number counts changes to this recipe
 programs="qemu-system-x86_64 qemu-storage-daemon qemu-img"
 packages=(qemu-system-x86 qemu-utils ovmf swtpm)
 # The backports keep only their newest QEMU. This is their state on a day when that was the tested one.
@@ -63,11 +63,12 @@ resolve() {
   debian_resolve "$debian_release-backports" "${packages[@]}"
 }
 
-# The driver must match QEMU's build. Ceph's large libraries are a package of their own: see ../ceph/README.md.
-add_ceph_driver() {
+# The drivers must match QEMU's build. Ceph's large libraries are a package of their own: see ../ceph/README.md.
+# ../leash/ring.c takes the place of libblkio.
+add_block_drivers() {
   local modules=usr/lib/x86_64-linux-gnu/qemu
   debian_unpack "$belay_staging/drivers" "$debian_release-backports" qemu-block-extra
-  cp "$belay_staging/drivers/$modules/block-rbd.so" "$copy/$modules/"
+  cp "$belay_staging/drivers/$modules"/block-{rbd,blkio}.so "$copy/$modules/"
 }
 
 # Of all builds of UEFI, those stay that UefiFiles names.
@@ -88,7 +89,7 @@ fetch() {
   debian_closure "$copy" "$debian_release-backports" "${packages[@]}"
   (cd "$copy" && rm -rf etc var usr/sbin usr/share/man usr/share/locale usr/share/info)
   keep_uefi
-  add_ceph_driver
+  add_block_drivers
   # Whoever hands QEMU on has to hand these on with it.
   find "$copy/usr/share/doc" -type f ! -name copyright -delete
   mkdir "$copy/bin"

@@ -63,7 +63,7 @@ add_qemu() { # <suite> <version> [<archive>]
   chmod +x $libraries/ld-*
   add_package "${3:-debian}" "$1" qemu-system-x86 "1:$2" 'Source: qemu' 'Provides: qemu-utils, ovmf, swtpm'
   mkdir -p $libraries/qemu
-  echo driver >$libraries/qemu/block-rbd.so
+  echo driver | tee $libraries/qemu/block-rbd.so >$libraries/qemu/block-blkio.so
   add_package "${3:-debian}" "$1" qemu-block-extra "1:$2" 'Source: qemu'
 }
 

@@ -24,7 +24,7 @@ import picocli.CommandLine.Spec;
         name = "disk",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure disk I/O compared with plain QEMU, the cost of the change map, the time until a VM is protected again after a power cut or restart, a guest's disk speed during a scheduled comparison, backups and snapshots of an idle VM, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
+            "Measure disk I/O compared with plain QEMU, also in a guest, the cost of the change map, the time until a VM is protected again after a power cut or restart, a guest's disk speed during a scheduled comparison, backups and snapshots of an idle VM, the initial sync of a sparse disk, and the node's heap usage during 50 resyncs.",
             "Takes about 30 minutes. Needs xfsprogs, and twice as much free disk space as the largest --gib value. Run it on an idle machine."
         })
 final class DiskBench implements Callable<Integer> {
@@ -35,14 +35,14 @@ final class DiskBench implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "3",
             description =
-                    "Number of times to run each measurement of io, map, start and compare (default: ${DEFAULT-VALUE}).")
+                    "Number of times to run each measurement of io, guest, map, start and compare (default: ${DEFAULT-VALUE}).")
     private int runs;
 
     @Option(
             names = "--dir",
             paramLabel = "DIRECTORY",
             defaultValue = "/var/tmp",
-            description = "Where to measure I/O. Needs 2 GiB (default: ${DEFAULT-VALUE}).")
+            description = "Where to measure I/O. Needs 3 GiB (default: ${DEFAULT-VALUE}).")
     private Path directory = Path.of("");
 
     @Option(
@@ -56,7 +56,7 @@ final class DiskBench implements Callable<Integer> {
 
     @Option(
             names = "--only",
-            paramLabel = "io|map|resync|start|compare|reflink|holes|heap",
+            paramLabel = "io|guest|map|resync|start|compare|reflink|holes|heap",
             description = "Run only this part.")
     private String selectedPart = "";
 
@@ -72,8 +72,8 @@ final class DiskBench implements Callable<Integer> {
                 sizesGib.stream().allMatch(size -> size >= 1 && size <= MAX_GIB),
                 "--gib must be from 1 to " + MAX_GIB);
         require(
-                selectedPart.matches("|io|map|resync|start|compare|reflink|holes|heap"),
-                "--only must be io, map, resync, start, compare, reflink, holes or heap");
+                selectedPart.matches("|io|guest|map|resync|start|compare|reflink|holes|heap"),
+                "--only must be io, guest, map, resync, start, compare, reflink, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
         // Disable logging, because log lines would be mixed into the JSON on standard output.
         System.setProperty("belay.log.level", "OFF");
@@ -84,6 +84,12 @@ final class DiskBench implements Callable<Integer> {
             var speed = DiskSpeed.measure(directory, runs, progress);
             results.put("io", speed);
             out.print(json ? "" : speed.formatTable() + "\n\n");
+            out.flush();
+        }
+        if (isSelected("guest")) {
+            var rows = GuestDiskSpeed.measure(directory, runs, progress);
+            results.put("guest", rows);
+            out.print(json ? "" : GuestDiskSpeed.formatTable(rows) + "\n\n");
             out.flush();
         }
         if (isSelected("map")) {

@@ -1,5 +1,6 @@
 package dev.belay.bench;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
@@ -27,6 +28,7 @@ import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.RingExports;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -42,18 +44,21 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Builds the disk configurations (QEMU block graphs) that the disk benchmark compares. Two storage
+ * Builds the disk configurations (QEMU block graphs) that the disk benchmark compares. Storage
  * daemons on this machine each serve one copy of the disk. The "fast path" configurations open the
  * local file directly instead of through its daemon.
  */
 final class DiskGraphs implements AutoCloseable {
     static final String PLAIN_QEMU_LABEL = "plain QEMU";
+
+    static final String NBD_LABEL = "mirrored, without the ring";
     private static final int SIZE_MIB = 1024;
     private static final int CHUNK_BYTES = 64 * 1024;
     private static final int HOLE_COUNT = 8;
@@ -67,6 +72,11 @@ final class DiskGraphs implements AutoCloseable {
     private final QemuHypervisor hypervisor;
     private final Manifest localDaemon;
     private final Manifest remoteDaemon;
+
+    /** A third daemon, because one with a ring does not use its I/O thread. */
+    private final Manifest ringDaemon;
+
+    private final Path ringSocket;
 
     DiskGraphs(Path directory, boolean fragmented) throws IOException {
         disksDirectory = Files.createTempDirectory(directory, "belay-bench");
@@ -94,6 +104,15 @@ final class DiskGraphs implements AutoCloseable {
         try {
             localDaemon = startDaemon("local", fragmented);
             remoteDaemon = startDaemon("remote", fragmented);
+            ringDaemon = startDaemon("ring", fragmented);
+            ringSocket =
+                    new RingExports(
+                                    settings,
+                                    ReplicaFiles.of(
+                                            settings.runDir(), ringDaemon.spec().name(), EPOCH),
+                                    Objects.requireNonNull(
+                                            hypervisor.storageQmp(ringDaemon.replicaId())))
+                            .add(0, "own0");
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -187,12 +206,7 @@ final class DiskGraphs implements AutoCloseable {
 
     /** Maps the label of each configuration to its image argument for qemu-img. */
     Map<String, String> imageArguments() {
-        var plainFileNode =
-                QmpClient.arguments()
-                        .put("driver", "file")
-                        .put("filename", localDiskFile().toString())
-                        .put("aio", "io_uring")
-                        .put("locking", "off");
+
         var fastPathNode =
                 blockNode(
                         localDaemon,
@@ -206,10 +220,19 @@ final class DiskGraphs implements AutoCloseable {
         // Disable locking, because the daemon already holds the lock on this file.
         fastPathNode.findParent("locking").put("locking", "off");
         var argumentsByLabel = new LinkedHashMap<String, String>();
-        argumentsByLabel.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode));
+        argumentsByLabel.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode(localDaemon)));
+        argumentsByLabel.put(
+                "two local files",
+                toImageArgument(quorumOf(plainFileNode(localDaemon), plainFileNode(remoteDaemon))));
         argumentsByLabel.put("unmirrored", toImageArgument(blockNode(localDaemon, DISK)));
         argumentsByLabel.put("unmirrored, fast path", toImageArgument(fastPathNode));
-        argumentsByLabel.put("mirrored", mirroredImageArgument());
+        var ring =
+                QmpClient.arguments()
+                        .put("driver", "raw")
+                        .<ObjectNode>set("file", RingExports.clientNode("ring", ringSocket));
+        argumentsByLabel.put(
+                "mirrored", toImageArgument(quorumOf(ring, blockNode(remoteDaemon, DISK))));
+        argumentsByLabel.put(NBD_LABEL, mirroredImageArgument());
         argumentsByLabel.put(
                 "mirrored, fast path", toImageArgument(mirroredBlockNode(DISK.withFastPath(true))));
         return argumentsByLabel;
@@ -226,22 +249,45 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     private ObjectNode mirroredBlockNode(DiskSpec disk) {
+        return quorumOf(blockNode(localDaemon, disk), blockNode(remoteDaemon, DISK));
+    }
+
+    private static ObjectNode quorumOf(ObjectNode local, ObjectNode remote) {
         var quorumNode = PairQemuArguments.quorumNode(0, EPOCH, "");
-        quorumNode
-                .putArray("children")
-                .add(blockNode(localDaemon, disk))
-                .add(blockNode(remoteDaemon, DISK));
+        quorumNode.putArray("children").add(local).add(remote);
         return quorumNode;
+    }
+
+    private ObjectNode plainFileNode(Manifest daemon) {
+        return QmpClient.arguments()
+                .put("driver", "file")
+                .put("filename", diskFile(daemon.spec()).toString())
+                .put("aio", "io_uring")
+                .put("locking", "off");
+    }
+
+    /** Returns the prefix for a command that opens these graphs. */
+    List<String> commandPrefix() {
+        return List.of("env", "LD_PRELOAD=" + settings.ringLibrary());
     }
 
     private static String toImageArgument(ObjectNode child) {
         var topNode = QmpClient.arguments().put("driver", "raw");
         topNode.set("file", child);
+        // One QEMU could not open several graphs with the same names.
+        removeNodeNames(topNode);
         return "json:" + topNode;
     }
 
+    private static void removeNodeNames(JsonNode node) {
+        if (node instanceof ObjectNode object) {
+            object.remove("node-name");
+        }
+        node.forEach(DiskGraphs::removeNodeNames);
+    }
+
     double daemonCpuSeconds() {
-        return Stream.of(localDaemon, remoteDaemon)
+        return Stream.of(localDaemon, remoteDaemon, ringDaemon)
                 .mapToDouble(daemon ->
                         ProcessHandle.of(daemon.storage().orElseThrow().program().pid())
                                         .orElseThrow()

@@ -70,7 +70,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
             throws IOException {
         var result = new DiskSpeed(new ArrayList<>(), new ArrayList<>());
         for (var fileKind : List.of("fresh", "fragmented")) {
-            progress.report("writing two %s files".formatted(fileKind));
+            progress.report("writing three %s files".formatted(fileKind));
             try (var graphs = new DiskGraphs(directory, !fileKind.equals("fresh"))) {
                 var extents =
                         Tool.run(
@@ -213,7 +213,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
             DiskGraphs graphs, String imageArgument, Workload workload, int requests) {
         graphs.renewLease();
         double initialDaemonCpuSeconds = graphs.daemonCpuSeconds();
-        var sample = runBench(List.of(), imageArgument, workload, requests);
+        var sample = runBench(graphs.commandPrefix(), imageArgument, workload, requests);
         return new Sample(
                 requests,
                 sample.seconds(),

@@ -86,7 +86,8 @@ final class KnownKeys {
                 "detour.allowed",
                 "lease.change-terms",
                 "mirror.drop-slow",
-                "qemu.confine");
+                "qemu.confine",
+                "storage.ring");
         register(SettingType.oneOf("prove", "trust"), "lockstep.preflight", "storage.file-locks");
         register(SettingType.any(), "storage.ceph.config", "storage.ceph.keyring");
         register(SettingType.cephUser(), "storage.ceph.user");

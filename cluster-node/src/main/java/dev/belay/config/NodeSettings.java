@@ -7,9 +7,11 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.version.BuildVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.server.ServerLiveness;
 import dev.belay.health.BmcAccount;
 import dev.belay.http.Endpoint;
+import dev.belay.installed.RequiredClusterVersion;
 import dev.belay.model.LeaseTerms;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
@@ -303,7 +305,17 @@ public final class NodeSettings {
                         : Path.of(keyring).toAbsolutePath(),
                 List.of(stringValue("storage.ceph.networks").strip().split("[,\\s]+", -1)),
                 StorageSettings.DEFAULT.cephPackage(),
-                duration("storage.backup-target-timeout"));
+                duration("storage.backup-target-timeout"),
+                isEnabled("storage.ring"),
+                this::isUpdateFinal);
+    }
+
+    private boolean isUpdateFinal() {
+        try {
+            return RequiredClusterVersion.read(dataDir()).version() >= ClusterVersion.NEWEST;
+        } catch (IOException _) {
+            return false;
+        }
     }
 
     private List<Path> pathsHiddenFromQemu() {

@@ -115,6 +115,7 @@ public final class DoctorCommand implements Callable<Integer> {
                                             .get()
                                             .map(node -> node.path("qemu").textValue())));
             checks.add(new LockstepCheck(installation, localNodeStatus));
+            checks.add(new RingCheck(context.qemuSettings()));
             var bridgeCheck =
                     new BridgeCheck(TapNames.of(context.qemuSettings()), settings.uplinks());
             checks.add(bridgeCheck);

@@ -18,6 +18,7 @@ import dev.belay.qemu.pair.MirrorRestoration;
 import dev.belay.qemu.pair.PairMember;
 import dev.belay.qemu.pair.UnrecordedDifferences;
 import dev.belay.qemu.replication.FlushCounter;
+import dev.belay.qemu.replication.LocalRoute;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
@@ -168,6 +169,10 @@ record PrimaryConverter(
             resumeArrivedGuest(previous, address);
         } else {
             undoConversion(previous, plainState);
+        }
+        // Only now, so that the guest's pause does not include it.
+        if (!previous.hasDisconnectedLocalDisks()) {
+            new LocalRoute(settings, replica, previous.qmp(), mirror.epoch()).useRingIfPossible();
         }
     }
 

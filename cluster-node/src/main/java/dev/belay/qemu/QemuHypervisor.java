@@ -159,7 +159,7 @@ public final class QemuHypervisor implements AutoCloseable {
     }
 
     /** Visible for testing. */
-    @Nullable QmpClient storageQmp(ReplicaId replicaId) {
+    public @Nullable QmpClient storageQmp(ReplicaId replicaId) {
         return context.replicas().find(replicaId).map(Replica::storageQmp).orElse(null);
     }
 }

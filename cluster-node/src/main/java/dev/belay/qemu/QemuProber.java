@@ -15,6 +15,7 @@ import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.RingSelfTest;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Path;
@@ -155,6 +156,10 @@ final class QemuProber {
                     cpu.identity().text());
             var kvmFailure = installation.kvmFailure().filter(_ -> cpu.accelerator().equals("kvm"));
             checkFlashRepair();
+            if (settings.storage().usesRing()) {
+                // Now, so that no start has to wait for it.
+                var _ = RingSelfTest.findProblem(settings);
+            }
             var selfTest = new LockstepSelfTest(settings, build, version, machineType, cpu);
             selfTest.start();
             lastResult =

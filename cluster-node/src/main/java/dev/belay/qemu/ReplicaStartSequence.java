@@ -32,6 +32,7 @@ import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.qemu.replica.ReplicaCleaner;
+import dev.belay.qemu.replica.RingSelfTest;
 import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.qemu.replica.XenGuest;
@@ -666,6 +667,13 @@ final class ReplicaStartSequence {
         }
         // At every level, for the same reason.
         new LockstepRepairs(settings).enableIfProven(LockstepRepair.DELTAS, replica);
+        if (settings.storage().usesRing()
+                && replica.spec().isMirrored()
+                && RingSelfTest.findProblem(settings).isEmpty()) {
+            Files.writeString(replica.files().ringMarker(), "");
+        } else {
+            Files.deleteIfExists(replica.files().ringMarker());
+        }
         fileAccess.initQemuGrants(confined);
         processes.start(Role.QEMU, command);
         var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);

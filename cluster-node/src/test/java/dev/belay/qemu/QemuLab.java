@@ -154,6 +154,7 @@ public final class QemuLab implements AutoCloseable {
                         "belay-deltas.so",
                         "belay-tpm.so",
                         "belay-flash.so",
+                        "belay-ring.so",
                         "belay-header.so")) {
             Tool.run(
                     DEFAULT_LEASE_DURATION,

@@ -1,5 +1,4 @@
 package dev.belay.qemu.disk;
-import dev.belay.os.SparseFile;
 
 import static java.util.stream.Collectors.toMap;
 
@@ -12,6 +11,8 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
+import dev.belay.os.SparseFile;
+import dev.belay.os.Threads;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.UefiFiles;
@@ -26,7 +27,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -746,5 +749,17 @@ public final class DiskCopyFiles {
     /** Returns whether the storage has free space and completes a test write within the timeout. */
     public boolean canWrite(Duration timeout) {
         return DiskStallDetector.canWrite(paths.root(), timeout);
+    }
+
+    /** Returns quickly, and returns false if the storage does not respond. */
+    public boolean isFull() {
+        return CompletableFuture.supplyAsync(
+                        // A file system that cannot be queried reports no space at all.
+                        () ->
+                                paths.root().toFile().getTotalSpace() > 0
+                                        && DiskSensor.findSpaceProblem(paths.root()).isPresent(),
+                        Threads.daemon("disk-space")::start)
+                .completeOnTimeout(false, 200, TimeUnit.MILLISECONDS)
+                .join();
     }
 }

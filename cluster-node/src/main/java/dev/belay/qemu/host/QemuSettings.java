@@ -81,6 +81,11 @@ public record QemuSettings(
         return watchdog.resolveSibling("belay-seek.so");
     }
 
+    /** Returns the library through which QEMU reaches the storage daemon in shared memory. */
+    public Path ringLibrary() {
+        return watchdog.resolveSibling("belay-ring.so");
+    }
+
     /** Returns the TPM emulator bundled with QEMU, falling back to the PATH. */
     public Path swtpm() {
         var bundled = qemuBinary.resolveSibling("swtpm");

@@ -3,6 +3,7 @@ package dev.belay.qemu.host;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * How this server reaches shared storage.
@@ -12,6 +13,8 @@ import java.util.List;
  * @param cephNetworks where a confined process may connect to Ceph's ports, as ADDRESS/PREFIX
  * @param cephPackage the directory of the optional package with Ceph's libraries
  * @param backupTargetTimeout how long a running backup waits for a silent target
+ * @param usesRing whether QEMU may reach the local copy of a mirrored disk through shared memory
+ * @param isUpdateFinal whether this node can no longer be rolled back to the previous release
  */
 public record StorageSettings(
         boolean trustsFileLocks,
@@ -20,7 +23,9 @@ public record StorageSettings(
         Path cephKeyring,
         List<String> cephNetworks,
         Path cephPackage,
-        Duration backupTargetTimeout) {
+        Duration backupTargetTimeout,
+        boolean usesRing,
+        BooleanSupplier isUpdateFinal) {
     public static final StorageSettings DEFAULT =
             new StorageSettings(
                     false,
@@ -30,7 +35,9 @@ public record StorageSettings(
                     List.of("0.0.0.0/0", "::/0"),
                     // The bundled QEMU's wrappers read the same variable.
                     Path.of(System.getenv().getOrDefault("BELAY_CEPH", "/usr/lib/belay-ceph")),
-                    Duration.ofMinutes(2));
+                    Duration.ofMinutes(2),
+                    true,
+                    () -> true);
 
     public StorageSettings {
         cephNetworks = List.copyOf(cephNetworks);

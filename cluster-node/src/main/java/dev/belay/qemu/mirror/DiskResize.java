@@ -10,6 +10,7 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.DiskNodes;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.RingExports;
 import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.storage.DiskStorage;
@@ -92,6 +93,8 @@ public final class DiskResize {
         }
         if (isBackedBy(diskIndex, temporaryNode)) {
             qmp.deleteBlockNodes(List.of(regularNode));
+            new RingExports(settings, replica.files(), replica.storageQmp())
+                    .remove(diskIndex, settings.timeout());
             daemon.removeExport(
                     QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
                     DiskNodes.nodeNames(diskIndex));

@@ -18,6 +18,7 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.FlushCounter;
+import dev.belay.qemu.replication.LocalRoute;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
@@ -266,9 +267,8 @@ public final class DiskSyncJobs {
         for (var diskIndex : diskIndexes) {
             throwIfAborted.run();
             if (peerAddress.purpose() != PairPurpose.MIGRATION) {
-                qmp.run(
-                        "blockdev-add",
-                        PairQemuArguments.localNode(settings, manifest, diskIndex, peerEpoch));
+                LocalRoute.nodes(settings, manifest, diskIndex, peerEpoch)
+                        .forEach(node -> qmp.run("blockdev-add", node));
             }
             qmp.run(
                     "blockdev-add",

@@ -20,9 +20,9 @@ import java.util.Map;
  * marked the local disks outdated. QEMU keeps any writes that failed locally and retries them on
  * the mirror. All methods block.
  *
- * <p>The local disks may never respond again, so the switch cancels QEMU's pending NBD requests to
- * them. On the <em>fast path</em>, QEMU opens the disk files directly instead of using NBD. File
- * requests cannot be canceled, so the switch must then wait for the local disks.
+ * <p>The local disks may never respond again, so the switch cancels QEMU's pending requests to
+ * them. On the <em>fast path</em>, QEMU opens the disk files directly instead of using the storage
+ * daemon. File requests cannot be canceled, so the switch must then wait for the local disks.
  */
 final class DiskBorrowing {
     /** A guest on the fast path is restarted if its local disk stalls for longer than this. */
@@ -92,7 +92,7 @@ final class DiskBorrowing {
     private boolean isLocalBlockNode(String node) {
         return diskIndexes.stream()
                 .anyMatch(diskIndex ->
-                        node.equals(PairQemuArguments.localNodeName(diskIndex, mirrorEpoch))
+                        PairQemuArguments.localNodeNames(diskIndex, mirrorEpoch).contains(node)
                                 || node.equals(
                                         QemuCommand.localCopyNodeName(diskIndex, localEpoch)));
     }

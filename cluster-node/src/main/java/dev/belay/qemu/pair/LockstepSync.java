@@ -20,6 +20,7 @@ import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.relay.RelayOptions;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.LocalRoute;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
@@ -110,6 +111,7 @@ public final class LockstepSync {
         requestHandshake();
         diskSync.start(peerAddress, progress, throwIfAborted);
         lapTimer.lap(diskSync.awaitReady(progress, throwIfAborted));
+        new LocalRoute(settings, replica, qmp, secondaryEpoch).useRingIfPossible();
         startRelay();
         connect(remoteNodeName);
         copyMemory(() -> {

@@ -6,6 +6,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.LocalRoute;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncContext;
@@ -57,6 +58,7 @@ public final class MirrorReplacement {
         var progress =
                 new SyncProgressTracker(
                         SyncStage.MIRROR, settings.pairs().stallTimeout(), context, 0);
+        new LocalRoute(settings, member.replica(), qmp, member.state().peer().epoch()).useNbd();
         diskSync.start(address, progress, throwIfAborted);
         diskSync.awaitReady(progress, throwIfAborted);
         disks().addQuorumNodes(address);

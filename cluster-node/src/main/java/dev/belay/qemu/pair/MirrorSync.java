@@ -8,6 +8,7 @@ import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replication.LocalRoute;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncContext;
@@ -80,6 +81,7 @@ public final class MirrorSync {
         throwIfAborted.run();
         var disks = new MirroredDisks(settings, manifest, qmp, mirrorEpoch);
         disks.addQuorumNodes(mirrorAddress);
+        new LocalRoute(settings, member.replica(), qmp, mirrorEpoch).useRingIfPossible();
         diskSync.removeBitmaps();
         disks.switchToQuorumNodes();
         diskSync.finish();

@@ -5,6 +5,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.LocalRoute;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
@@ -29,11 +30,14 @@ record MirroredDisks(QemuSettings settings, Manifest manifest, PairQmp qmp, Epoc
         for (int diskIndex : diskIndexes()) {
             var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch);
             qmp.addMissingBlockNodes(
-                    List.of(
-                            PairQemuArguments.localNode(settings, manifest, diskIndex, mirrorEpoch),
-                            directNode(diskIndex, mirror),
-                            PairQemuArguments.quorumNode(
-                                    diskIndex, mirrorEpoch, directName(diskIndex))));
+                    Stream.concat(
+                                    LocalRoute.nodes(settings, manifest, diskIndex, mirrorEpoch)
+                                            .stream(),
+                                    Stream.of(
+                                            directNode(diskIndex, mirror),
+                                            PairQemuArguments.quorumNode(
+                                                    diskIndex, mirrorEpoch, directName(diskIndex))))
+                            .toList());
             if (RollingBitmaps.bitmapsForResync(qmp, quorumNode).isEmpty()) {
                 qmp.runAll(RollingBitmaps.addBitmapCommands(quorumNode));
             }

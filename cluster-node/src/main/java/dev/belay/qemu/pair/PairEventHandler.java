@@ -10,6 +10,7 @@ import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import java.time.Duration;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -205,6 +206,14 @@ public final class PairEventHandler implements PairListener {
     @Override
     public void onLockstepReadError(String disk) {
         member.replica().changes().markSuspect("a read of disk '%s' failed".formatted(disk));
+    }
+
+    @Override
+    public boolean hasLocalWriteCertainlyFailed() {
+        return localDiskFailed
+                && member.replica()
+                        .ringPeerEpoch()
+                        .equals(Optional.of(member.state().peer().epoch()));
     }
 
     @Override

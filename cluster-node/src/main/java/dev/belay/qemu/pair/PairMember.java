@@ -80,6 +80,7 @@ public final class PairMember {
     private final PairEventHandler eventHandler;
     private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
     private volatile PairState state;
+    private volatile boolean hasDisconnectedLocalDisks;
     private volatile boolean hasBegunBorrowing;
     private volatile boolean diskStalled;
     private volatile boolean hasGuestWriteFailed;
@@ -494,6 +495,10 @@ public final class PairMember {
         });
     }
 
+    public boolean hasDisconnectedLocalDisks() {
+        return hasDisconnectedLocalDisks;
+    }
+
     private boolean canBorrowDisks() {
         return replica.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
@@ -503,6 +508,7 @@ public final class PairMember {
      * do that while a write hangs. A failed write is kept, and retried on the mirror.
      */
     private void failHungWrites() {
+        hasDisconnectedLocalDisks = true;
         try {
             new DiskBorrowing(this).disconnectLocalDisks();
         } catch (HypervisorException | QmpException e) {

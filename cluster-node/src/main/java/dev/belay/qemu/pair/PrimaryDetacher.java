@@ -106,11 +106,16 @@ public final class PrimaryDetacher {
         var mirrorNodes =
                 spec.mirroredDiskIndexes().stream()
                         .flatMap(diskIndex ->
-                                Stream.of(
-                                        PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch),
-                                        PairQemuArguments.switchNodeName(diskIndex, mirrorEpoch),
-                                        PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch),
-                                        PairQemuArguments.localNodeName(diskIndex, mirrorEpoch)))
+                                Stream.concat(
+                                        Stream.of(
+                                                PairQemuArguments.quorumNodeName(
+                                                        diskIndex, mirrorEpoch),
+                                                PairQemuArguments.switchNodeName(
+                                                        diskIndex, mirrorEpoch),
+                                                PairQemuArguments.remoteNodeName(
+                                                        diskIndex, mirrorEpoch)),
+                                        PairQemuArguments.localNodeNames(diskIndex, mirrorEpoch)
+                                                .stream()))
                         .collect(Collectors.toSet());
         endLockstep(stopTransfers(mirrorNodes::contains));
         cleanUp(mirrorNodes::contains);

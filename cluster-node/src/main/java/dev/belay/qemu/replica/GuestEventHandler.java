@@ -47,6 +47,7 @@ final class GuestEventHandler {
     private final GuestCrashDetector crashDetector;
     private final Runnable resumeGuest;
     private final Runnable quitQemu;
+    private final BooleanSupplier isRingDiskFull;
 
     /**
      * Creates the handler.
@@ -54,6 +55,8 @@ final class GuestEventHandler {
      * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
      *     allowed
      * @param diskFileLookup returns a disk's file by index, or empty if it is on another server
+     * @param isRingDiskFull tells a full disk from a failed one, which the shared-memory ring
+     *     cannot
      */
     GuestEventHandler(
             Supplier<Manifest> manifest,
@@ -64,6 +67,7 @@ final class GuestEventHandler {
             IntFunction<Optional<Path>> diskFileLookup,
             BooleanSupplier isRunning,
             BooleanSupplier isPausedByIoError,
+            BooleanSupplier isRingDiskFull,
             Consumer<ReplicaEvent> eventSink) {
         this.pairListener = pairListener;
         this.diskErrorRetrier = new DiskErrorRetrier(resumeGuest);
@@ -76,6 +80,7 @@ final class GuestEventHandler {
                         this::onWaitingForSpace);
         this.resumeGuest = resumeGuest;
         this.quitQemu = quitQemu;
+        this.isRingDiskFull = isRingDiskFull;
         this.manifest = manifest;
         this.crashDetector = crashDetector;
         this.eventSink = eventSink;
@@ -165,7 +170,11 @@ final class GuestEventHandler {
         }
         var reason = data.path("reason").asText();
         if (data.path("action").asText().equals("stop")) {
-            onPausedByIoError(diskIndex.getAsInt(), reason, data.path("nospace").asBoolean());
+            boolean isDiskFull =
+                    data.path("nospace").asBoolean()
+                            || (data.path("operation").asText().equals("write")
+                                    && isRingDiskFull.getAsBoolean());
+            onPausedByIoError(diskIndex.getAsInt(), reason, isDiskFull);
         } else {
             onReadErrorPassedToGuest(diskIndex.getAsInt(), reason);
         }
@@ -207,6 +216,8 @@ final class GuestEventHandler {
             reportDiskFailure(diskIndex, reason);
         } else if (isDiskFull) {
             diskFullHandler.onDiskFull(diskIndex, diskName(diskIndex));
+        } else if (listener != null && listener.hasLocalWriteCertainlyFailed()) {
+            reportDiskFailure(diskIndex, reason);
         } else {
             diskErrorRetrier.onGuestPaused(() -> reportDiskFailure(diskIndex, reason));
         }

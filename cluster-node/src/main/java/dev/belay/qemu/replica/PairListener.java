@@ -25,6 +25,14 @@ public interface PairListener {
     /** Handles a read error that reached the guest, because lockstep cannot read from the peer. */
     default void onLockstepReadError(String disk) {}
 
+    /**
+     * Returns true if a local write has failed for a reason of its own. Over NBD, a failed read
+     * also fails the writes in flight.
+     */
+    default boolean hasLocalWriteCertainlyFailed() {
+        return false;
+    }
+
     /** Returns true if both replicas run the guest at the same time (QEMU COLO). */
     boolean isInLockstep();
 

@@ -1,7 +1,9 @@
 package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
@@ -84,6 +86,7 @@ public final class Replica {
     private volatile boolean awaitingMigration;
     private volatile TimeMark freezeBegan = TimeMark.now();
     private volatile Optional<String> resizeFailure = Optional.empty();
+    private volatile Optional<Epoch> ringPeerEpoch = Optional.empty();
     private volatile PairRole pairRole = new PairRole.Alone();
     private volatile @Nullable PairListener pairListener;
 
@@ -104,6 +107,7 @@ public final class Replica {
                         this::diskFile,
                         () -> isRunning() && !isDetached(),
                         this::mayBePausedOnDiskError,
+                        this::isRingDiskFull,
                         observer);
         this.stopMonitor =
                 new GuestStopMonitor(
@@ -497,6 +501,24 @@ public final class Replica {
         } catch (QmpException e) {
             return Optional.empty();
         }
+    }
+
+    /** Names the pair whose disks this node process has put on the shared-memory ring. */
+    public Optional<Epoch> ringPeerEpoch() {
+        return ringPeerEpoch;
+    }
+
+    public void setRingPeerEpoch(Optional<Epoch> epoch) {
+        ringPeerEpoch = epoch;
+    }
+
+    private boolean isRingDiskFull() {
+        var listener = pairListener;
+        return listener != null
+                && !listener.isBorrowingMirrorDisks()
+                && Files.exists(files.ringMarker())
+                && spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED)
+                && cleaner.diskCopies().isFull();
     }
 
     private Optional<Path> diskFile(int diskIndex) {

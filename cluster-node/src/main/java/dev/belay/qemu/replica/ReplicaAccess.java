@@ -110,6 +110,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                         Stream.of(LockstepRepair.values())
                                 .map(repair ->
                                         AccessGrant.read(repair.library(settings).toString())),
+                        Stream.of(AccessGrant.read(settings.ringLibrary().toString())),
                         Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net")
                                 .map(AccessGrant::write),
                         spec().tpmDiskIndex().stream()

@@ -258,4 +258,8 @@ public final class ReplicaCleaner {
         }
         return false;
     }
+
+    DiskCopyFiles diskCopies() {
+        return diskCopies;
+    }
 }

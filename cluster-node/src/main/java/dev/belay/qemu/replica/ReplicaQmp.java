@@ -138,16 +138,16 @@ public final class ReplicaQmp {
      */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {
-            if (isOpen(replica.isMirror() ? storageQmp : qemuQmp)) {
+            if (isOpen(replica.isMirror() ? storageQmp : qemuQmp)
+                    && (isOpen(storageQmp) || replica.manifest().storage().isEmpty())) {
                 return;
             }
             log.warn("{} is running but not responding on QMP; reconnecting", replica.replicaId());
             try {
-                if (!isOpen(storageQmp)) {
-                    reconnectStorage(RECONNECT_TIMEOUT);
-                }
-                if (!replica.manifest().isMirror() && !isOpen(qemuQmp)) {
-                    replica.reconcileGuestState(connectQemu(RECONNECT_TIMEOUT));
+                connectMissing(RECONNECT_TIMEOUT);
+                if (!isOpen(storageQmp) && hasStorageExited() && !replica.isMirror()) {
+                    // The exit has been reported.
+                    return;
                 }
             } catch (QmpException e) {
                 log.error("{} is not responding on QMP: {}", replica.replicaId(), e.getMessage());
@@ -161,6 +161,22 @@ public final class ReplicaQmp {
         }
     }
 
+    /**
+     * A hung disk can block the daemon's main loop. QEMU is connected all the same, because the
+     * guest can leave that disk only through it.
+     */
+    private void connectMissing(Duration timeout) {
+        try {
+            if (!isOpen(storageQmp)) {
+                reconnectStorage(timeout);
+            }
+        } finally {
+            if (!replica.manifest().isMirror() && !isOpen(qemuQmp)) {
+                replica.reconcileGuestState(connectQemu(timeout));
+            }
+        }
+    }
+
     private static boolean isOpen(@Nullable QmpClient client) {
         return client != null && client.isOpen();
     }
@@ -168,11 +184,9 @@ public final class ReplicaQmp {
     /** Connects to a replica that kept running while Belay restarted. */
     public void reattach(Duration timeout) {
         try {
-            reconnectStorage(timeout);
+            connectMissing(timeout);
             if (replica.manifest().isMirror()) {
                 replica.watchMainProcess();
-            } else {
-                replica.reconcileGuestState(connectQemu(timeout));
             }
         } catch (QmpException e) {
             log.error(

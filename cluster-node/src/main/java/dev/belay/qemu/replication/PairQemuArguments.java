@@ -27,9 +27,9 @@ import java.util.Map;
  * other. A borrowing guest uses only the mirror's disks, because its local disks are outdated.
  *
  * <pre>
- *  primary    vd0 (raw) → qc0.eS (quorum)       → own0.eS (nbd) → storage daemon
+ *  primary    vd0 (raw) → qc0.eS (quorum)       → own0.eS ({@link LocalRoute}) → storage daemon
  *                                               → rep0.eS (replication) → repn0.eS (nbd) → relay → secondary
- *  mirrored   vd0 (raw) → qc0.eS (quorum)       → own0.eS (nbd) → storage daemon
+ *  mirrored   vd0 (raw) → qc0.eS (quorum)       → own0.eS ({@link LocalRoute}) → storage daemon
  *                                               → repn0.eS (nbd) → the mirror's storage daemon
  *  borrowing  vd0 (raw) → lent0.eS (nbd) → the mirror's storage daemon
  *  secondary  vd0 (raw) → colo0 (quorum) → childs0 (replication) → active0 → hidden0 → parent0 (nbd) → storage daemon
@@ -146,6 +146,22 @@ public final class PairQemuArguments {
         return "own" + diskIndex + "." + epoch;
     }
 
+    static String localNbdNodeName(int diskIndex, Epoch epoch) {
+        return "ownn" + diskIndex + "." + epoch;
+    }
+
+    static String localRingNodeName(int diskIndex, Epoch epoch) {
+        return "ownr" + diskIndex + "." + epoch;
+    }
+
+    /** Returns the nodes between a quorum node and the local disk copy, in deletion order. */
+    public static List<String> localNodeNames(int diskIndex, Epoch epoch) {
+        return List.of(
+                localNodeName(diskIndex, epoch),
+                localRingNodeName(diskIndex, epoch),
+                localNbdNodeName(diskIndex, epoch));
+    }
+
     public static int diskIndexOfLocalNode(String name) {
         return Integer.parseInt(name, "own".length(), name.indexOf('.'), 10);
     }
@@ -182,6 +198,8 @@ public final class PairQemuArguments {
                 initialSyncNodeName(diskIndex, epoch),
                 resyncNodeName(diskIndex, epoch),
                 localNodeName(diskIndex, epoch),
+                localRingNodeName(diskIndex, epoch),
+                localNbdNodeName(diskIndex, epoch),
                 placeholderNodeName(diskIndex, epoch),
                 nullNodeName(diskIndex, epoch),
                 scratchNodeName(diskIndex, epoch));
@@ -439,17 +457,6 @@ public final class PairQemuArguments {
                 QemuCommand.exportName(primary.spec(), diskIndex, epoch));
     }
 
-    public static ObjectNode localNode(
-            QemuSettings settings, Manifest primary, int diskIndex, Epoch epoch) {
-        return QemuCommand.namedLocalCopyNode(
-                localNodeName(diskIndex, epoch),
-                settings,
-                primary.replicaId().epoch(),
-                primary.spec(),
-                diskIndex,
-                primary.nbdPort());
-    }
-
     public static ObjectNode replicationNode(int diskIndex, Epoch epoch, String peerNode) {
         return QmpClient.arguments()
                 .put("driver", "replication")
@@ -459,9 +466,14 @@ public final class PairQemuArguments {
     }
 
     public static ObjectNode switchNode(int diskIndex, Epoch epoch, String child) {
+        return rawNode(switchNodeName(diskIndex, epoch), child);
+    }
+
+    /** Returns a node whose child can be replaced by reopening it. */
+    static ObjectNode rawNode(String name, String child) {
         return QmpClient.arguments()
                 .put("driver", "raw")
-                .put("node-name", switchNodeName(diskIndex, epoch))
+                .put("node-name", name)
                 .put("discard", "unmap")
                 .put("file", child);
     }

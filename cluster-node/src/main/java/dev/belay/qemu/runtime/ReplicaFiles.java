@@ -125,6 +125,13 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("missed-" + peerEpoch);
     }
 
+    /**
+     * Returns the marker file that exists if QEMU is started with the shared-memory ring's library.
+     */
+    public Path ringMarker() {
+        return dir.resolve("ring");
+    }
+
     public RelayFiles relay() {
         return new RelayFiles(dir);
     }

@@ -311,6 +311,9 @@ public final class Watchdog {
                 libraries.append(repair.library(settings)).append(' ');
             }
         }
+        if (role == Role.QEMU && Files.exists(files.ringMarker())) {
+            libraries.append(settings.ringLibrary()).append(' ');
+        }
         if (!libraries.isEmpty()) {
             command.add("LD_PRELOAD=" + libraries + System.getenv().getOrDefault("LD_PRELOAD", ""));
         }
