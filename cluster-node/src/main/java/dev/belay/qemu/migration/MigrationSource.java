@@ -107,7 +107,9 @@ public final class MigrationSource {
         timer.lap("copied the memory");
         flashWriteDetector.throwIfWritten();
         throwIfCoordinatorUnreachable.run();
-        diskSync.finish();
+        if (!diskIndexesToCopy.isEmpty()) {
+            diskSync.finish();
+        }
         memoryCopy.completeSwitchover("completed", throwIfAborted);
         timer.lap("paused the guest and sent the remaining state");
         return timer.timings();
@@ -115,7 +117,9 @@ public final class MigrationSource {
 
     private void throwIfAbortedOrDiskSyncFailed() {
         throwIfAborted.run();
-        diskSync.checkStatus();
+        if (!diskIndexesToCopy.isEmpty()) {
+            diskSync.checkStatus();
+        }
     }
 
     /** Returns a tracker for a phase that covers the given range of the overall progress. */

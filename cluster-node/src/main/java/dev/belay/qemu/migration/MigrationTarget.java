@@ -92,10 +92,15 @@ public final class MigrationTarget {
                             + "'.",
                     true);
         }
-        openSharedDisks();
+        Await.runConcurrently(this::takeOverDisks, replica::attachTapsToBridges);
+    }
+
+    private void takeOverDisks() throws IOException {
+        if (!DiskFiles.indexesOpenedAfterMigration(replica.spec()).isEmpty()) {
+            openSharedDisks();
+        }
         new SharedDisks(settings, replica.replicaId(), replica.spec()).recordWriter();
         new DiskFiles(settings).markInUse(replica.replicaId());
-        replica.attachTapsToBridges();
     }
 
     /**

@@ -1,16 +1,21 @@
 package dev.belay.qemu.replication;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
+import dev.belay.os.Threads;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 /**
@@ -75,15 +80,37 @@ public final class UnflushedOverlays {
                                                                 "qemu-io " + name + " flush"))),
                         Stream.of(new PairQmp.Command("blockdev-reopen", arguments))));
         try {
-            for (var file : overlays.values()) {
-                DurableFile.force(file, StandardOpenOption.WRITE);
-            }
+            forceAll(List.copyOf(overlays.values()));
         } catch (IOException e) {
             // Linux reports lost writes only once, so a successful retry proves nothing.
             replica.changes().markSuspect("its latest writes could not be flushed at a takeover");
             throw e;
         }
         Files.deleteIfExists(replica.files().unflushedMarker());
+    }
+
+    /** Concurrent flushes share one commit of the file system's journal. */
+    private static void forceAll(List<Path> files) throws IOException {
+        // Platform threads, because a hung disk would block the carriers of virtual ones.
+        var flushes =
+                files.stream()
+                        .map(file ->
+                                CompletableFuture.runAsync(
+                                        () -> force(file), Threads.daemon("flush-overlay")::start))
+                        .toArray(CompletableFuture[]::new);
+        try {
+            Await.result(CompletableFuture.allOf(flushes));
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+    }
+
+    private static void force(Path file) {
+        try {
+            DurableFile.force(file, StandardOpenOption.WRITE);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static ObjectNode namedBlockdevOptions(String overlayName, Path file, boolean noFlush) {
