@@ -49,10 +49,11 @@ class RealPairConnectionsTest {
                 "name",
                 SPARE_PORT + "p");
         QemuLab.ip("link", "set", SPARE_PORT + "p", "up", "arp", "off");
-        QemuLab.ip("address", "add", HOST_IPV6 + "/64", "dev", lab.a.bridge, "nodad");
         lab.useDataDisk(PairLab.disk("data"), PairPurpose.LOCKSTEP);
         lab.start(lab.a, 1);
         lab.runInGuest("ip address add " + GUEST_IPV6 + "/64 dev eth0");
+        // Last, or an earlier test's closing sockets would begin a neighbor discovery that fails.
+        QemuLab.ip("address", "add", HOST_IPV6 + "/64", "dev", lab.a.bridge, "nodad");
     }
 
     @AfterEach
