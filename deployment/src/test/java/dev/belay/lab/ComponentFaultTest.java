@@ -90,18 +90,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         try (var lab = Lab.up(options(LAB_NAME));
                 var channel = openTestFile(lab)) {
             writeBlock(channel, 0, 'a');
-            var reader =
-                    new ProcessBuilder(
-                                    "ip",
-                                    "netns",
-                                    "exec",
-                                    lab.namespace("alpha"),
-                                    "sh",
-                                    "-c",
-                                    "echo ready; read -r go; dd if=\"$0\" of=/dev/null bs=4k count=1 iflag=direct,noatime",
-                                    testFile(lab).toString())
-                            .start();
-            assertThat(reader.inputReader().readLine()).isEqualTo("ready");
+            var reader = startReader(lab, testFile(lab));
 
             lab.injectFault("alpha", ComponentFault.DISK_HANG);
             reader.getOutputStream().close();

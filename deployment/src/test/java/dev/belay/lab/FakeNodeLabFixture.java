@@ -74,6 +74,27 @@ abstract class FakeNodeLabFixture {
                                                 && process.commandLine().startsWith("touch")));
     }
 
+    /** Starts a process on alpha that reads the file from the drive once its input is closed. */
+    static Process startReader(Lab lab, Path file) throws IOException {
+        var script =
+                "echo ready; read -r go; exec dd if=\"$0\" of=/dev/null bs=4k iflag=direct,noatime";
+        var reader =
+                new ProcessBuilder(
+                                "ip",
+                                "netns",
+                                "exec",
+                                lab.namespace("alpha"),
+                                "sh",
+                                "-c",
+                                script,
+                                file.toString())
+                        .start();
+        if (!"ready".equals(reader.inputReader().readLine())) {
+            throw new IOException("the reader did not start");
+        }
+        return reader;
+    }
+
     static List<String> loopDeviceFilesUnder(Path directory) {
         return Shell.run("losetup", "--list", "--noheadings", "--output", "BACK-FILE")
                 .lines()

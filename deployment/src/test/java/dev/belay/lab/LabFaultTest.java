@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -309,18 +310,7 @@ class LabFaultTest extends FakeNodeLabFixture {
         try (var lab = Lab.up(options(LAB_NAME).withFenceAgents(FenceBehavior.WORKS))) {
             var file = lab.disksDirectory("alpha").resolve("unread").toString();
             Shell.run("dd", "if=/dev/urandom", "of=" + file, "bs=4k", "count=1", "oflag=direct");
-            var reader =
-                    new ProcessBuilder(
-                                    "ip",
-                                    "netns",
-                                    "exec",
-                                    lab.namespace("alpha"),
-                                    "sh",
-                                    "-c",
-                                    "echo ready; read -r go; exec dd if=\"$0\" of=/dev/null bs=4k iflag=direct,noatime",
-                                    file)
-                            .start();
-            assertThat(reader.inputReader().readLine()).isEqualTo("ready");
+            var reader = startReader(lab, Path.of(file));
             lab.injectFault("alpha", ComponentFault.DISK_HANG);
             reader.getOutputStream().close();
             blockProcessOnDisk(lab);

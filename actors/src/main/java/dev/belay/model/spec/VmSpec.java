@@ -140,6 +140,10 @@ public record VmSpec(
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
 
+    public boolean hasOnlyMirroredDisks() {
+        return disks.stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
     public boolean runsOnXen() {
         return adopted.filter(domain -> domain.driver() == AdoptedDomain.Driver.XEN).isPresent();
     }

@@ -3,7 +3,6 @@ package dev.belay.qemu.pair;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Threads;
@@ -500,7 +499,7 @@ public final class PairMember {
     }
 
     private boolean canBorrowDisks() {
-        return replica.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+        return replica.spec().hasOnlyMirroredDisks();
     }
 
     /**

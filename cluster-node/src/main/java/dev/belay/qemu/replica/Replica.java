@@ -3,7 +3,6 @@ package dev.belay.qemu.replica;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.GuestProblem;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
@@ -517,7 +516,7 @@ public final class Replica {
         return listener != null
                 && !listener.isBorrowingMirrorDisks()
                 && Files.exists(files.ringMarker())
-                && spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED)
+                && spec().hasOnlyMirroredDisks()
                 && cleaner.diskCopies().isFull();
     }
 

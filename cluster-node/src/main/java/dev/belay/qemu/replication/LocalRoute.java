@@ -2,7 +2,6 @@ package dev.belay.qemu.replication;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpException;
@@ -68,7 +67,7 @@ public record LocalRoute(QemuSettings settings, Replica replica, PairQmp qmp, Ep
      * That would restart a VM that cannot move to its mirror's disks.
      */
     private static boolean canLeaveFullDisk(VmSpec spec) {
-        return spec.disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+        return spec.hasOnlyMirroredDisks();
     }
 
     private static ObjectNode switchNode(int diskIndex, Epoch peerEpoch, String child) {

@@ -15,7 +15,6 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
-import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -214,7 +213,7 @@ public final class PairEligibility {
      * disk must be mirrored, because the VM's disks share one storage daemon and fail together.
      */
     public static boolean areAllDisksMirrored(Vm vm) {
-        return vm.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+        return vm.spec().hasOnlyMirroredDisks();
     }
 
     /** Any other copy may hold what the damaged one has lost (safety rule 47). */
