@@ -27,6 +27,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#ifndef MADV_COLLAPSE
+#define MADV_COLLAPSE 25 // Linux 6.1
+#endif
+
 // The interface has more parameters than a ring needs.
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
@@ -38,6 +42,7 @@ enum {
     MAX_DATA_BYTES = MAX_SLOTS_PER_REQUEST * SLOT_BYTES,
     MAX_RANGE_BYTES = 16 << 20, // the daemon's limit for zeros and discards
     HANDSHAKE_SECONDS = 2,      // QEMU's main loop waits meanwhile
+    HUGE_PAGE_BYTES = 2 << 20,
 };
 
 // --- The interfaces of libblkio and QEMU
@@ -306,8 +311,10 @@ enum {
 
 static void shut_down(void *ring) { shutdown(((struct ring *)ring)->socket, SHUT_RDWR); }
 
-static void *await_shutdown(void *argument) {
+static void *watch(void *argument) {
     struct ring *ring = argument;
+    // With huge pages, a large request has few segments. Finding them can take too long for QEMU's main loop.
+    madvise(ring->shared->buffers, sizeof ring->shared->buffers, MADV_COLLAPSE);
     while (poll(&(struct pollfd){ring->socket, POLLRDHUP, 0}, 1, -1) < 1) {}
     ring->is_shut_down = true;
     eventfd_write(ring->completion_event, 1);
@@ -360,9 +367,22 @@ static bool shake_hands(struct ring *ring, int memory) {
            read_capacity(ring);
 }
 
+// Linux makes a huge page only at an aligned address, and only where a small one exists.
+static struct shared *map_for_huge_pages(int memory) {
+    size_t bytes = roundup(sizeof(struct shared), getpagesize());
+    char *space = mmap(NULL, bytes + HUGE_PAGE_BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (space == MAP_FAILED) return MAP_FAILED;
+    size_t gap = -(uintptr_t)space % HUGE_PAGE_BYTES;
+    char *start = mmap(space + gap, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, memory, 0);
+    munmap(space, gap);
+    munmap(space + gap + bytes, HUGE_PAGE_BYTES - gap);
+    for (size_t at = 0; start != MAP_FAILED && at < bytes; at += HUGE_PAGE_BYTES) start[at] = 0;
+    return (struct shared *)start;
+}
+
 static bool map_and_connect(struct ring *ring, int memory) {
     if (ftruncate(memory, sizeof *ring->shared) != 0) return false;
-    ring->shared = mmap(NULL, sizeof *ring->shared, PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
+    ring->shared = map_for_huge_pages(memory);
     struct timeval timeout = {.tv_sec = HANDSHAKE_SECONDS};
     return ring->shared != MAP_FAILED && ring->kick_event >= 0 && ring->completion_event >= 0 &&
            setsockopt(ring->socket, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 &&
@@ -391,7 +411,7 @@ int blkio_start(struct ring *ring) {
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int error = pthread_create(&ring->watcher, NULL, await_shutdown, ring);
+    int error = pthread_create(&ring->watcher, NULL, watch, ring);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     ring->has_watcher = error == 0;
     return -error;
@@ -407,7 +427,6 @@ int blkio_create(const char *driver, struct ring **result) {
     ring->kick_event = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     ring->completion_event = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     STAILQ_INIT(&ring->waiting);
-    // The lowest slots are used first, so a quiet disk touches little memory.
     for (int slot = SLOTS; slot--;) ring->free_slots[ring->free_count++] = slot;
     return 0;
 }
