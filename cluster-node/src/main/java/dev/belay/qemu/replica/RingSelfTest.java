@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,7 +67,8 @@ public final class RingSelfTest implements AutoCloseable, QmpListener {
 
     /**
      * Returns why this QEMU build cannot use the ring. Blocks for a moment unless the build has
-     * been tested.
+     * been tested. A failed test is repeated in the background, because the caller may be a
+     * failover.
      */
     public static Optional<String> findProblem(QemuSettings settings) {
         try {
@@ -75,18 +77,16 @@ public final class RingSelfTest implements AutoCloseable, QmpListener {
                                     QemuBuild.of(settings.qemuBinary())
                                             + Files.readString(settings.ringLibrary(), ISO_8859_1))
                             .substring(0, 12);
-            return RESULTS.compute(
-                            fingerprint,
-                            (_, known) ->
-                                    known == null
-                                                    || (known.problem().isPresent()
-                                                            && known.testedAt()
-                                                                    .isOlderThan(RETRY_INTERVAL))
-                                            ? new Result(
-                                                    loadOrTest(settings, fingerprint),
-                                                    TimeMark.now())
-                                            : known)
-                    .problem();
+            Supplier<Result> test =
+                    () -> new Result(loadOrTest(settings, fingerprint), TimeMark.now());
+            var known = RESULTS.computeIfAbsent(fingerprint, _ -> test.get());
+            if (known.problem().isPresent()
+                    && known.testedAt().isOlderThan(RETRY_INTERVAL)
+                    && RESULTS.replace(
+                            fingerprint, known, new Result(known.problem(), TimeMark.now()))) {
+                Thread.startVirtualThread(() -> RESULTS.put(fingerprint, test.get()));
+            }
+            return known.problem();
         } catch (IOException e) {
             return Optional.of("cannot read " + settings.ringLibrary());
         }
