@@ -6,17 +6,10 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.pair.PairMember;
-import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.RingExports;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The mirror's side of a conversion (safety rule 53). Its storage daemon keeps running and
@@ -24,10 +17,6 @@ import org.slf4j.LoggerFactory;
  * overlap.
  */
 record MirrorConverter(HypervisorContext context, ReplicaLauncher launcher, PairRegistry pairs) {
-
-    private static final long RETRY_SECONDS = 30;
-
-    private static final Logger log = LoggerFactory.getLogger(MirrorConverter.class);
 
     PairAddress prepare(
             VmAction.PrepareConversion command, VmSpec spec, ReplicaLauncher.StartAttempt attempt)
@@ -105,42 +94,8 @@ record MirrorConverter(HypervisorContext context, ReplicaLauncher launcher, Pair
             context.diskCopies().discardOverlays(replica.spec(), mirror.epoch());
             // The pause limit of a shared disk went with the QEMU.
             replica.watchdogs().enablePausing(context.settings().sharedDiskPause());
-            removeRings(replica);
+            new MirrorRings(context, replica).remove();
         }
-    }
-
-    /**
-     * A migration's source has them. The mirror stays valid if this fails, so it is retried later.
-     */
-    private void removeRings(Replica replica) throws IOException {
-        var marker = replica.files().ringMarker();
-        if (Files.notExists(marker)) {
-            return;
-        }
-        try {
-            new RingExports(context.settings(), replica.files(), replica.storageQmp())
-                    .removeAll(replica.spec().mirroredDiskIndexes());
-            Files.delete(marker);
-        } catch (HypervisorException | QmpException e) {
-            log.warn("{} could not remove its rings: {}", replica.replicaId(), e.getMessage());
-            CompletableFuture.delayedExecutor(RETRY_SECONDS, TimeUnit.SECONDS)
-                    .execute(() -> retryRemovingRings(replica));
-        }
-    }
-
-    private void retryRemovingRings(Replica replica) {
-        var id = replica.replicaId();
-        var _ =
-                context.workQueue()
-                        .submitVoid(
-                                "remove the rings of " + id,
-                                id.vm(),
-                                () -> {
-                                    if (replica.isRunning()
-                                            && replica.manifest().qemu().isEmpty()) {
-                                        removeRings(replica);
-                                    }
-                                });
     }
 
     private static boolean isPlainMirror(PairMember member) {

@@ -152,6 +152,7 @@ final class ReplicaReattacher {
                     }
                     replica.connections().reattach(REATTACH_TIMEOUT);
                     resumeAfterInterruptedRepair(replica);
+                    new MirrorRings(context, replica).retry();
                     member.filter(pairMember ->
                                     pairMember.state().stage() == PairState.Stage.SYNCING)
                             .ifPresent(this::rollBackInterruptedSync);

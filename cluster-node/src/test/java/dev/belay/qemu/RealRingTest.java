@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.model.PairPurpose;
 import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.RingExports;
 import dev.belay.qemu.replica.RingSelfTest;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -99,6 +100,32 @@ class RealRingTest {
                 client.awaitMoreReplies(20);
                 client.assertNoFailure();
             }
+        }
+    }
+
+    @Test
+    void restartedNodeRemovesRingsThatSilentMirrorKept() throws Exception {
+        try (var lab = new PairLab()) {
+            startMirrored(lab);
+            // This is what the source of a migration leaves behind.
+            var files =
+                    ReplicaFiles.of(
+                            lab.b.settings.runDir(), lab.spec().name(), lab.replicaId(2).epoch());
+            var daemonQmp = lab.b.hypervisor().storageQmp(lab.replicaId(2));
+            var socket = new RingExports(lab.b.settings, files, daemonQmp).add(1, "ownr1.e1");
+            Files.writeString(files.ringMarker(), "");
+            var daemon = lab.replicaProcess(lab.b, 2, Role.STORAGE);
+
+            PairLab.sendSignal(daemon, "STOP");
+            awaitResult(lab.b.hypervisor().pairs().awaitSync(lab.replicaId(2), lab.replicaId(1)));
+            PairLab.sendSignal(daemon, "CONT");
+            assertThat(socket).exists();
+            lab.b.simulateNodeRestart();
+            awaitResult(lab.b.hypervisor().replicas().reattach());
+
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> Files.notExists(files.unusedRingMarker()));
+            assertThat(socket).doesNotExist();
         }
     }
 

@@ -21,8 +21,8 @@ import java.util.List;
  */
 public record RingExports(QemuSettings settings, ReplicaFiles files, QmpClient daemonQmp) {
 
-    /** Short, because a failover of the VM waits meanwhile. */
-    private static final Duration ADD_TIMEOUT = Duration.ofSeconds(2);
+    /** Short, because a failover or stop of the VM waits meanwhile. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     private static final String EXPORT_TYPE = "vhost-user-blk";
 
@@ -42,14 +42,14 @@ public record RingExports(QemuSettings settings, ReplicaFiles files, QmpClient d
      * @param name the name under which QMP's "yank" disconnects the ring
      */
     public Path add(int diskIndex, String name) throws IOException {
-        remove(diskIndex, ADD_TIMEOUT);
+        remove(diskIndex, TIMEOUT);
         var socket = files.dir().resolve(name);
         Files.deleteIfExists(socket);
         for (var role : List.of(Role.STORAGE, Role.QEMU)) {
             files.accessGrants(role).set("ring" + diskIndex, List.of(AccessGrant.socket(socket)));
         }
         // In an I/O thread, such an export hangs the daemon when a backup changes its block graph.
-        run("x-blockdev-set-iothread", moveArguments(diskIndex).putNull("iothread"), ADD_TIMEOUT);
+        run("x-blockdev-set-iothread", moveArguments(diskIndex).putNull("iothread"), TIMEOUT);
         var export =
                 QmpClient.arguments()
                         .put("type", EXPORT_TYPE)
@@ -57,7 +57,7 @@ public record RingExports(QemuSettings settings, ReplicaFiles files, QmpClient d
                         .put("node-name", nodeName(diskIndex))
                         .put("writable", true);
         export.putObject("addr").put("type", "unix").put("path", socket.toString());
-        run("block-export-add", export, ADD_TIMEOUT);
+        run("block-export-add", export, TIMEOUT);
         return socket;
     }
 
@@ -67,11 +67,11 @@ public record RingExports(QemuSettings settings, ReplicaFiles files, QmpClient d
      */
     public void removeAll(List<Integer> diskIndexes) {
         for (int diskIndex : diskIndexes) {
-            remove(diskIndex, settings.timeout());
+            remove(diskIndex, TIMEOUT);
             run(
                     "x-blockdev-set-iothread",
                     moveArguments(diskIndex).put("iothread", StorageDaemon.IOTHREAD),
-                    settings.timeout());
+                    TIMEOUT);
         }
     }
 

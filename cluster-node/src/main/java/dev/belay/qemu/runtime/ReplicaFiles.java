@@ -132,6 +132,13 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("ring");
     }
 
+    /**
+     * Returns the marker file that exists while the storage daemon has rings that QEMU has left.
+     */
+    public Path unusedRingMarker() {
+        return dir.resolve("ring-unused");
+    }
+
     public RelayFiles relay() {
         return new RelayFiles(dir);
     }
