@@ -7,7 +7,6 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.liveness.LivenessPort;
 import dev.belay.cluster.version.BuildVersion;
-import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.server.ServerLiveness;
 import dev.belay.health.BmcAccount;
 import dev.belay.http.Endpoint;
@@ -41,6 +40,7 @@ import java.util.stream.Stream;
  */
 public final class NodeSettings {
     private static final int MIB = 1024 * 1024;
+    private static final int FIRST_VERSION_WITH_RING = 5;
     private static final String SHARD_RETRY_KEY = "pekko.cluster.sharding.retry-interval";
     private static final String GOSSIP_KEY = "pekko.cluster.gossip-interval";
 
@@ -312,7 +312,7 @@ public final class NodeSettings {
 
     private boolean isUpdateFinal() {
         try {
-            return RequiredClusterVersion.read(dataDir()).version() >= ClusterVersion.NEWEST;
+            return RequiredClusterVersion.read(dataDir()).version() >= FIRST_VERSION_WITH_RING;
         } catch (IOException _) {
             return false;
         }

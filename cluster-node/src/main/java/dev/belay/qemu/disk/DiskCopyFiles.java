@@ -751,15 +751,18 @@ public final class DiskCopyFiles {
         return DiskStallDetector.canWrite(paths.root(), timeout);
     }
 
-    /** Returns quickly, and returns false if the storage does not respond. */
-    public boolean isFull() {
+    /**
+     * Returns quickly. No answer counts as full, because a guest waits for a full disk, whereas a
+     * failed one can restart it.
+     */
+    public boolean mayBeFull() {
         return CompletableFuture.supplyAsync(
                         // A file system that cannot be queried reports no space at all.
                         () ->
                                 paths.root().toFile().getTotalSpace() > 0
                                         && DiskSensor.findSpaceProblem(paths.root()).isPresent(),
                         Threads.daemon("disk-space")::start)
-                .completeOnTimeout(false, 200, TimeUnit.MILLISECONDS)
+                .completeOnTimeout(true, 200, TimeUnit.MILLISECONDS)
                 .join();
     }
 }

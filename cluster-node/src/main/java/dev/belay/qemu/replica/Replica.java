@@ -517,7 +517,7 @@ public final class Replica {
                 && !listener.isBorrowingMirrorDisks()
                 && Files.exists(files.ringMarker())
                 && spec().hasOnlyMirroredDisks()
-                && cleaner.diskCopies().isFull();
+                && cleaner.diskCopies().mayBeFull();
     }
 
     private Optional<Path> diskFile(int diskIndex) {

@@ -79,24 +79,19 @@ public final class UnflushedOverlays {
                                                                 "command-line",
                                                                 "qemu-io " + name + " flush"))),
                         Stream.of(new PairQmp.Command("blockdev-reopen", arguments))));
-        try {
-            forceAll(List.copyOf(overlays.values()));
-        } catch (IOException e) {
-            // Linux reports lost writes only once, so a successful retry proves nothing.
-            replica.changes().markSuspect("its latest writes could not be flushed at a takeover");
-            throw e;
-        }
+        forceAll(List.copyOf(overlays.values()), replica);
         Files.deleteIfExists(replica.files().unflushedMarker());
     }
 
     /** Concurrent flushes share one commit of the file system's journal. */
-    private static void forceAll(List<Path> files) throws IOException {
+    private static void forceAll(List<Path> files, Replica replica) throws IOException {
         // Platform threads, because a hung disk would block the carriers of virtual ones.
         var flushes =
                 files.stream()
                         .map(file ->
                                 CompletableFuture.runAsync(
-                                        () -> force(file), Threads.daemon("flush-overlay")::start))
+                                        () -> force(file, replica),
+                                        Threads.daemon("flush-overlay")::start))
                         .toArray(CompletableFuture[]::new);
         try {
             Await.result(CompletableFuture.allOf(flushes));
@@ -105,10 +100,12 @@ public final class UnflushedOverlays {
         }
     }
 
-    private static void force(Path file) {
+    private static void force(Path file, Replica replica) {
         try {
             DurableFile.force(file, StandardOpenOption.WRITE);
         } catch (IOException e) {
+            // Linux reports lost writes only once, so a successful retry proves nothing.
+            replica.changes().markSuspect("its latest writes could not be flushed at a takeover");
             throw new UncheckedIOException(e);
         }
     }
