@@ -13,8 +13,19 @@ done
 
 running() { ip netns pids "$namespace" 2>/dev/null; }
 
+# A killed process is no longer listed as running once its main thread has exited.
+live_thread() { # <process>…
+  local pid task
+  for pid in "$@"; do
+    for task in "/proc/$pid/task/"*; do
+      [ -e "$task/ns/mnt" ] && echo "${task##*/}" && return
+    done
+  done
+  return 1
+}
+
 # A node sees neither the other nodes' disks nor the control groups.
-release_disk() { # <a process of the victim>
+release_disk() { # <a thread of the victim>
   nsenter --target "$1" --mount fsfreeze --unfreeze "$folder/../disks/${folder##*/}"
   # shellcheck disable=SC2016 # the inner shell expands these
   unshare --mount sh -c '
@@ -28,12 +39,13 @@ power_off() {
   ip -n "$namespace" link set dev cl0 down 2>/dev/null
   ip -n "$namespace" link set dev cl1 down 2>/dev/null
   ip -n "$namespace" link set dev up0 down 2>/dev/null
-  local pid pids
+  local pids thread
   while pids=$(running) && [ -n "$pids" ]; do
     # shellcheck disable=SC2086 # one word per process
     kill -KILL $pids 2>/dev/null
     # Who waits for a disk that hangs does not die before it answers.
-    for pid in $(running); do release_disk "$pid" 2>/dev/null; done
+    # shellcheck disable=SC2086
+    while thread=$(live_thread $pids); do release_disk "$thread" 2>/dev/null; done
   done
   : >"$folder/off"
 }
