@@ -4,8 +4,8 @@ info:
   version: v1
   description: >-
     High availability and fault tolerance for KVM virtual machines. Every node serves this API and can answer for any
-    VM. For examples, see api.md in the manual. Times are ISO 8601 in UTC. Fields are always present, and null when they
-    have no value. Unknown query parameters are rejected. If a node has an API token, remote clients must send it. Once
+    VM. For examples, see api.md in the manual. Times are ISO 8601 in UTC. Fields are null when they have no value,
+    unless their description says that they are omitted. Unknown query parameters are rejected. If a node has an API token, remote clients must send it. Once
     accounts exist, everyone except root on the node must authenticate with that token, a session or a token from belay
     token create. Unauthenticated requests that could be cross-site are rejected with foreign-page: changes whose Origin
     differs from Host and, without HTTPS, any request for an unknown host name. Each operation's x-role is the minimum

@@ -35,10 +35,7 @@ public record NodeRemovalCheck(
         }
         var dependentVms =
                 vmStates.stream()
-                        .filter(vmState ->
-                                vmState.vm().hasUpToDateDisksOnlyOn(name)
-                                        || SiteRights.standbyServer(vmState.vm())
-                                                .equals(Optional.of(name)))
+                        .filter(vmState -> vmState.vm().hasUpToDateDisksOnlyOn(name))
                         .map(vmState -> vmState.name().value())
                         .sorted()
                         .toList();
@@ -50,10 +47,25 @@ public record NodeRemovalCheck(
                         ? " start the VMs from older copies (belay vm start <name> --from-outdated-copy),"
                         : "";
         return dependentVms.isEmpty()
-                ? runningVmsRefusal()
+                ? standbyRefusal(vmStates).or(this::runningVmsRefusal)
                 : Optional.of(
                         "Only %s has up-to-date disks for %s. Start the server,%s or delete these VMs first: belay vm delete <name>"
                                 .formatted(name, String.join(", ", dependentVms), alternative));
+    }
+
+    private Optional<String> standbyRefusal(Collection<Present> vmStates) {
+        var standbys =
+                vmStates.stream()
+                        .filter(vmState ->
+                                SiteRights.standbyServer(vmState.vm()).equals(Optional.of(name)))
+                        .map(vmState -> vmState.name().value())
+                        .sorted()
+                        .toList();
+        return standbys.isEmpty()
+                ? Optional.empty()
+                : Optional.of(
+                        "%s holds the disks of the standby of %s, which cannot move. Start a VM that this site has taken over. Delete any other standby, and the other site sends it again: belay vm delete <name> --force"
+                                .formatted(name, String.join(", ", standbys)));
     }
 
     private Optional<String> runningVmsRefusal() {

@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
         name = "replicate",
         description = {
             "Keep a standby of a VM at another site, or change how often it is updated.",
-            "All of the VM's writable disks must be mirrored. To pair with a site, see belay site."
+            "The VM needs a mirrored disk, and no writable shared or local one. To pair with a site, see belay site."
         })
 @SuppressWarnings("NullAway.Init") // picocli sets the fields.
 final class VmReplicateCommand extends VmSubcommand {

@@ -13,6 +13,9 @@ import dev.belay.decision.Samples;
 import dev.belay.decision.SiteInput;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.QuorumStatus;
+import dev.belay.decision.membership.NodeRemovalCheck;
+import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.SiteRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -102,6 +105,16 @@ class VmSitesTest {
         assertThat(refusal(takenOver(), new VmInput.ChangeSpec(TAKEN_OVER_SPEC.withCpus(4))))
                 .isEmpty();
         assertThat(SiteRights.standbyServer(((VmState.Present) takenOver()).vm())).contains(BETA);
+    }
+
+    @Test
+    void serverOfStandbyCannotBeRemoved() {
+        var quorum = new QuorumStatus(List.of(), List.of());
+        var check =
+                new NodeRemovalCheck(BETA, true, false, quorum, new ServerState.Unknown(), false);
+
+        assertThat(check.refusalReason(List.of((VmState.Present) standby())).orElseThrow())
+                .contains("standby", "--force");
     }
 
     @Test
