@@ -34,12 +34,12 @@
     <project.build.outputTimestamp>2026-11-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
     <scala>2.13</scala>
-    <ratis>3.3.0</ratis>
-    <logback>1.6.8</logback>
+    <ratis>3.3.1</ratis>
+    <logback>1.6.10</logback>
     <slf4j>2.0.20</slf4j>
     <prometheus>1.10.0</prometheus>
-    <record-builder>52</record-builder>
-    <!-- JVMs for the untagged tests of actors and cluster-node. More than one needs Maven itself to run on Java 25. -->
+    <record-builder>53</record-builder>
+    <!-- JVMs for the untagged tests of actors and cluster-node. -->
     <belay.forks>1</belay.forks>
     <belay.test.jit>-XX:TieredStopAtLevel=1</belay.test.jit>
     <belay.test.heap>512m</belay.test.heap>
@@ -53,8 +53,8 @@
     <npm.xterm>@xterm/xterm@6.0.0</npm.xterm>
     <npm.xterm.sha512>4d0c037501adc300edfb67202832e7d0845a4b162ed6d4948e029aad20e450cd193624915c5a63c44b2f73f66073992ae68989f95d1af3f908336583dec30e62</npm.xterm.sha512>
     <!-- Checks the accessibility of the console in the browser tests; deployment/setup/axe.sh fetches it. -->
-    <npm.axe>axe-core@4.14.1</npm.axe>
-    <npm.axe.sha512>1477dafa598d8d065f273d6af302aa203c02e83131707b7fa648cd41bd3d6b734f8c22a0dab86ee6a6f64b8afbe804b214d36db85a2826965edfb3a0b9d546b5</npm.axe.sha512>
+    <npm.axe>axe-core@4.14.2</npm.axe>
+    <npm.axe.sha512>3cec8388c51c06562f28bc5b753dfb91e4eb1e65cfca92f999d49b237b5e2f50f48550f85b2464cffa9267cc604bec671dfd745b671dd52b3a5733165fb71558</npm.axe.sha512>
   </properties>
 
   <!-- Every dependency of every module is named here once, with its reason. Modules repeat no version. -->
@@ -78,7 +78,7 @@
       <dependency>
         <groupId>com.typesafe</groupId>
         <artifactId>config</artifactId>
-        <version>1.4.9</version>
+        <version>1.4.10</version>
       </dependency>
       <!-- The admin endpoint: HTTP server with streaming (SSE) on the same actor system. -->
       <dependency>
@@ -133,29 +133,29 @@
         <artifactId>ratis-grpc</artifactId>
         <version>${ratis}</version>
       </dependency>
-      <!-- Ratis does not start without a metrics implementation. -->
+      <!-- Ratis does not start without a metrics implementation. Its 3.3.1 could not be fetched. -->
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-metrics-default</artifactId>
-        <version>${ratis}</version>
+        <version>3.3.0</version>
       </dependency>
       <!-- The embedded store under the journal's state machine: events on disk, not in memory. -->
       <dependency>
         <groupId>com.h2database</groupId>
         <artifactId>h2-mvstore</artifactId>
-        <version>2.4.240</version>
+        <version>2.6.260</version>
       </dependency>
       <!-- Bytes of events and messages. -->
       <dependency>
         <groupId>com.esotericsoftware</groupId>
         <artifactId>kryo</artifactId>
-        <version>5.6.2</version>
+        <version>5.7.1</version>
       </dependency>
       <!-- JSON of the API, QMP and lab; YAML of specs. -->
       <dependency>
         <groupId>com.fasterxml.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
-        <version>2.23.0</version>
+        <version>2.23.1</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -212,25 +212,25 @@
       <dependency>
         <groupId>com.unboundid</groupId>
         <artifactId>unboundid-ldapsdk</artifactId>
-        <version>7.0.6</version>
+        <version>7.0.7</version>
       </dependency>
       <!-- Logins with OpenID Connect. -->
       <dependency>
         <groupId>com.nimbusds</groupId>
         <artifactId>oauth2-oidc-sdk</artifactId>
-        <version>11.39</version>
+        <version>11.39.1</version>
       </dependency>
-      <!-- Checks the signatures of ID tokens. It is the version that oauth2-oidc-sdk uses. -->
+      <!-- Checks the signatures of ID tokens. Keep to the series that oauth2-oidc-sdk uses. -->
       <dependency>
         <groupId>com.nimbusds</groupId>
         <artifactId>nimbus-jose-jwt</artifactId>
-        <version>10.9.1</version>
+        <version>10.11.2</version>
       </dependency>
       <!-- Native XXH64 for comparing disks. The JDK's hashes are slow without the optimizing compiler, which nodes omit. -->
       <dependency>
         <groupId>at.yawk.lz4</groupId>
         <artifactId>lz4-java</artifactId>
-        <version>1.14.1</version>
+        <version>1.17.1</version>
       </dependency>
       <!-- Reads the tar files of OVA and XVA exports. -->
       <dependency>
@@ -254,7 +254,7 @@
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.6.0-1</version>
+        <version>1.6.0-3</version>
         <classifier>cloud</classifier>
       </dependency>
       <!-- Metrics in Prometheus' own form, with its rules for names and labels. -->
@@ -346,7 +346,7 @@
           </exclusion>
         </exclusions>
       </dependency>
-      <!-- The test framework. -->
+      <!-- The test framework. The project is fixed to JUnit 5. -->
       <dependency>
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
@@ -365,7 +365,7 @@
       <dependency>
         <groupId>org.awaitility</groupId>
         <artifactId>awaitility</artifactId>
-        <version>4.4.0</version>
+        <version>4.4.1</version>
         <scope>test</scope>
       </dependency>
       <!-- Module walls and purity of the decision core, held by tests. -->
@@ -450,7 +450,7 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.4</version>
+          <version>3.8.1</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -483,7 +483,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.4.2</version>
+          <version>3.5.1</version>
           <configuration>
             <archive>
               <manifest>
@@ -496,12 +496,12 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -514,7 +514,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <goals>
@@ -523,68 +523,48 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>3.6.3</version>
+                  <version>3.10</version>
+                  <message>Belay is built with Maven 3.10 or newer. ./belay fetches it by itself.</message>
                 </requireMavenVersion>
+                <requireJavaVersion>
+                  <version>25</version>
+                  <message>Belay is built with JDK 25 or newer. Set JAVA_HOME, or use ./belay, which fetches one by itself.</message>
+                </requireJavaVersion>
                 <banDuplicatePomDependencyVersions/>
                 <!-- A version in this file must not be older than another library needs. -->
                 <requireUpperBoundDeps/>
-                <!-- The toolchains plugin looks in these places and more, and says nothing that helps. -->
-                <evaluateBeanshell>
-                  <condition><![CDATA[
-                    boolean found = Double.parseDouble(System.getProperty("java.specification.version")) >= 25
-                        || new java.io.File(System.getProperty("user.home"), ".m2/toolchains.xml").exists();
-                    String home = System.getProperty("user.home");
-                    String[] roots = new String[] {"/usr/lib/jvm", "/usr/java", "/opt", "/usr/local", home + "/.jdks",
-                        home + "/.m2/jdks", home + "/.sdkman/candidates/java", "/Library/Java/JavaVirtualMachines"};
-                    java.util.List homes = new java.util.ArrayList();
-                    for (String root : roots) {
-                        java.io.File[] files = new java.io.File(root).listFiles();
-                        if (files != null) homes.addAll(java.util.Arrays.asList(files));
-                    }
-                    for (String value : System.getenv().values()) homes.add(new java.io.File(value));
-                    for (java.io.File file : homes) {
-                        for (String inside : new String[] {"release", "Contents/Home/release"}) {
-                            java.io.File release = new java.io.File(file, inside);
-                            if (release.isFile()) {
-                                java.util.Properties p = new java.util.Properties();
-                                java.io.FileInputStream in = new java.io.FileInputStream(release);
-                                p.load(in);
-                                in.close();
-                                String version = p.getProperty("JAVA_VERSION", "0").replace("\"", "");
-                                found = found || Integer.parseInt(version.split("[.+-]")[0]) >= 25;
-                            }
-                        }
-                    }
-                    found;
-                  ]]></condition>
-                  <message>Belay is built with a JDK 25 or newer, and none was found. Debian or Ubuntu: apt-get install openjdk-25-jdk-headless; elsewhere install any JDK 25 and set JAVA_HOME. (./belay test fetches one by itself.)</message>
-                </evaluateBeanshell>
               </rules>
             </configuration>
           </execution>
         </executions>
       </plugin>
-      <!-- Finds JDK 25 by itself, also when Maven runs on an older one. -->
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.2.0</version>
+        <groupId>com.diffplug.spotless</groupId>
+        <artifactId>spotless-maven-plugin</artifactId>
+        <version>3.12.0</version>
+        <configuration>
+          <java>
+            <googleJavaFormat>
+              <version>2.0.0</version>
+              <style>AOSP</style>
+              <reflowLongStrings>false</reflowLongStrings>
+            </googleJavaFormat>
+            <removeUnusedImports/>
+          </java>
+        </configuration>
         <executions>
           <execution>
+            <phase>process-sources</phase>
             <goals>
-              <goal>select-jdk-toolchain</goal>
+              <goal>check</goal>
             </goals>
-            <configuration>
-              <version>[25,)</version>
-              <discoverToolchains>true</discoverToolchains>
-            </configuration>
           </execution>
         </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <fork>true</fork>
           <parameters>true</parameters>
@@ -622,12 +602,12 @@
             <path>
               <groupId>com.google.errorprone</groupId>
               <artifactId>error_prone_core</artifactId>
-              <version>2.52.0</version>
+              <version>2.54.0</version>
             </path>
             <path>
               <groupId>com.uber.nullaway</groupId>
               <artifactId>nullaway</artifactId>
-              <version>0.14.3</version>
+              <version>0.14.4</version>
             </path>
             <path>
               <groupId>io.soabase.record-builder</groupId>
@@ -640,10 +620,8 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.3</version>
+        <version>3.7.0</version>
         <configuration>
-          <!-- reuseForks=false would load test classes in Maven's own, older JVM. -->
-          <reuseForks>true</reuseForks>
           <!-- Most tests wait more than they compute, and what the optimizing compiler takes from them has elections time out. -->
           <argLine>-Xmx${belay.test.heap} ${belay.test.jit} -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
           <environmentVariables>
@@ -723,40 +701,6 @@
               <execution>
                 <id>default-test</id>
                 <phase>none</phase>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <!-- The formatter runs inside Maven's own JVM and needs 21 or newer there; ./belay and CI always run it. -->
-    <profile>
-      <id>format</id>
-      <activation>
-        <jdk>[21,)</jdk>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <version>3.11.0</version>
-            <configuration>
-              <java>
-                <googleJavaFormat>
-                  <version>2.0.0</version>
-                  <style>AOSP</style>
-                  <reflowLongStrings>false</reflowLongStrings>
-                </googleJavaFormat>
-                <removeUnusedImports/>
-              </java>
-            </configuration>
-            <executions>
-              <execution>
-                <phase>process-sources</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
               </execution>
             </executions>
           </plugin>

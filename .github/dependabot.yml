@@ -19,6 +19,9 @@ updates:
       # Pekko's artifacts are built for one Scala minor version.
       - dependency-name: org.scala-lang:scala-library
         update-types: ["version-update:semver-major", "version-update:semver-minor"]
+      # The project is fixed to JUnit 5.
+      - dependency-name: org.junit:junit-bom
+        update-types: ["version-update:semver-major"]
   - package-ecosystem: npm
     directory: /deployment/lint
     schedule:

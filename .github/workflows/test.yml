@@ -21,6 +21,9 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # The labs create network namespaces, which needs root.
       - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" ./belay test
       - name: Make the logs readable

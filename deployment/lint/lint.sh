@@ -32,7 +32,8 @@ install_tools() {
   mkdir "$belay_staging/tools"
   cp "$here"/{package.json,package-lock.json,eslint.config.js,tsconfig.json} "$belay_staging/tools"
   quietly "installing ESLint and TypeScript" "$belay_cache/lint.log" \
-    npm ci --prefix "$belay_staging/tools" --ignore-scripts --no-audit --no-fund ${BELAY_NPM:+"--registry=$BELAY_NPM"}
+    npm ci --prefix "$belay_staging/tools" --engine-strict --ignore-scripts --no-audit --no-fund \
+    ${BELAY_NPM:+"--registry=$BELAY_NPM"}
   publish "$belay_staging/tools" "$tools"
 }
 

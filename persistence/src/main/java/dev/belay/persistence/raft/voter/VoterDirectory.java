@@ -90,6 +90,8 @@ final class VoterDirectory {
             Files.deleteIfExists(obsoleteMarker());
         }
         Directories.delete(receivedSnapshotDirectory());
+        // Ratis would prefer the first voters that it stored to the settings and to a resync.
+        Files.deleteIfExists(logDirectory().resolve("raft-meta.bootstrap"));
     }
 
     /** Assigns the directory to a voter ID, discarding any data stored under a different ID. */
