@@ -153,13 +153,13 @@
       </dependency>
       <!-- JSON of the API, QMP and lab; YAML of specs. -->
       <dependency>
-        <groupId>com.fasterxml.jackson</groupId>
+        <groupId>tools.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
-        <version>2.23.1</version>
+        <version>3.3.1</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
-      <!-- Jackson's YAML parser, which Belay also uses directly. -->
+      <!-- Parses the YAML that users write, with the positions and merge keys that Jackson's parser hides. -->
       <dependency>
         <groupId>org.yaml</groupId>
         <artifactId>snakeyaml</artifactId>
@@ -379,7 +379,7 @@
       <dependency>
         <groupId>com.networknt</groupId>
         <artifactId>json-schema-validator</artifactId>
-        <version>2.0.8</version>
+        <version>3.0.9</version>
         <scope>test</scope>
       </dependency>
       <!-- Our own modules. -->

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -149,8 +149,8 @@ class SetupScriptsTest {
         stagePackage();
         run("\"$belay_setup/../package/sbom.sh\" home dependencies");
 
-        var sbom = new ObjectMapper().readTree(dir.resolve("home/sbom.cdx.json").toFile());
-        assertThat(sbom.findValuesAsText("purl"))
+        var sbom = Mappers.PLAIN.readTree(dir.resolve("home/sbom.cdx.json").toFile());
+        assertThat(sbom.findValuesAsString("purl"))
                 .contains(
                         "pkg:deb/debian/extra@1:2%2Bb1?arch=all&distro=trixie&upstream=src%401:2",
                         "pkg:generic/openjdk@25.0.1",

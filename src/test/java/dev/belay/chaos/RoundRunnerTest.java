@@ -2,8 +2,6 @@ package dev.belay.chaos;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.belay.chaos.FaultSchedule.Round;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,6 +12,8 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Tests the recovery at the end of a round, which is one batch of faults in a chaos run. */
 class RoundRunnerTest {

@@ -112,7 +112,7 @@ class AddressChangeAndRecoveryTest {
 
     private long countEvents(String type) {
         return lab.get("/api/v1/events?from=1&max=1000").stream()
-                .flatMap(events -> events.findValuesAsText("type").stream())
+                .flatMap(events -> events.findValuesAsString("type").stream())
                 .filter(type::equals)
                 .count();
     }

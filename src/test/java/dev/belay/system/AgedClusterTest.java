@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.bench.LabAging;
 import dev.belay.lab.Lab;
 import dev.belay.os.Directories;
@@ -17,6 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Takes a cluster of the previous release with six weeks of backups through an update, a rollback,
@@ -95,7 +95,9 @@ class AgedClusterTest {
         var since = Instant.now().minus(Duration.ofHours(HOURS / 2));
         // The lab's own first events are from today, and precede the aged ones.
         var middle =
-                get(WITNESS, "/events?from=1000&max=1&since=" + since).at("/events/0/at").asText();
+                get(WITNESS, "/events?from=1000&max=1&since=" + since)
+                        .at("/events/0/at")
+                        .asString();
         assertThat(Instant.parse(middle)).isBetween(since, since.plus(Duration.ofHours(1)));
         vm.assertFailsOver(() -> lab.cutPower(cluster.serverOf("web")));
     }
@@ -155,7 +157,7 @@ class AgedClusterTest {
                     get(
                             cluster.serverOf(vm),
                             "/events?max=1000&name=%s&since=%s&from=%d".formatted(vm, since, from));
-            page.path("events").forEach(event -> types.add(event.at("/event/type").asText()));
+            page.path("events").forEach(event -> types.add(event.at("/event/type").asString()));
             next = from;
             from = page.path("next").asLong();
         }

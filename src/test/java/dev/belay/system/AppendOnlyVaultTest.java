@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
@@ -33,6 +32,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Copies backups to the lab's own append-only server, uses the cluster's credentials to delete and
@@ -139,7 +139,7 @@ class AppendOnlyVaultTest {
                                 .get("/api/v1/backup-targets")
                                 .orElseThrow()
                                 .at("/0/protection")
-                                .asText())
+                                .asString())
                 .isEqualTo("PROTECTED");
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> assertThat(cluster.overview()).doesNotContain("off-site"));
@@ -182,14 +182,14 @@ class AppendOnlyVaultTest {
             var tags =
                     snapshot.path("tags")
                             .valueStream()
-                            .map(JsonNode::asText)
+                            .map(JsonNode::asString)
                             .filter(tag -> !tag.matches("(sequence|bytes)=.*"))
                             .collect(Collectors.joining(","));
             for (var time : List.of("2099-01-01 00:00:00", "2001-01-01 00:00:00")) {
                 restic(
                         "backup",
                         "--time=" + time,
-                        "--host=" + snapshot.path("hostname").asText(),
+                        "--host=" + snapshot.path("hostname").asString(),
                         "--tag=" + tags + ",sequence=999",
                         credentials.toString());
             }
@@ -218,7 +218,7 @@ class AppendOnlyVaultTest {
         assertThat(
                         Mappers.PLAIN
                                 .readTree(onVault("list --json --before " + attackedAt))
-                                .findValuesAsText("vm"))
+                                .findValuesAsString("vm"))
                 .isEqualTo(VMS);
     }
 
@@ -282,7 +282,7 @@ class AppendOnlyVaultTest {
                                         assertThat(
                                                         Instant.parse(
                                                                 result.at("/copied/began")
-                                                                        .asText(
+                                                                        .asString(
                                                                                 Instant.EPOCH
                                                                                         .toString())))
                                                 .as("%s", result)

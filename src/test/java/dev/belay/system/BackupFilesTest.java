@@ -77,9 +77,9 @@ class BackupFilesTest {
                                                 .path("entries")
                                                 .valueStream()
                                                 .map(entry ->
-                                                        entry.path("text").asText()
+                                                        entry.path("text").asString()
                                                                 + " "
-                                                                + entry.path("result").asText()))
+                                                                + entry.path("result").asString()))
                                 .anyMatch(text -> text.startsWith("Browse the files of web-"))
                                 .anyMatch(text ->
                                         text.matches(
@@ -202,7 +202,7 @@ class BackupFilesTest {
                                 lab.get("/api/v1/vms/web/backups")
                                         .orElseThrow()
                                         .at("/0/name")
-                                        .asText());
+                                        .asString());
         var admin = LoginLab.logInFirstAdmin(lab);
         var statusByGrant =
                 Map.of(
@@ -220,7 +220,7 @@ class BackupFilesTest {
                     LoginLab.send(lab, "POST", "/tokens", admin, body)
                             .body()
                             .path("token")
-                            .asText();
+                            .asString();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(LoginLab.send(lab, "GET", path, token, Map.of()).status())

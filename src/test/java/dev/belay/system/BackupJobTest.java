@@ -161,7 +161,7 @@ class BackupJobTest {
                                         Instant.parse(
                                                 result.path(step)
                                                         .path("began")
-                                                        .asText(Instant.EPOCH.toString())))
+                                                        .asString(Instant.EPOCH.toString())))
                                 .as("%s", result)
                                 .isAfter(requestedAt);
                     }
@@ -213,12 +213,13 @@ class BackupJobTest {
                 .untilAsserted(() -> {
                     var result =
                             cluster.lab().get("/api/v1/backup-jobs").orElseThrow().at("/0/vms/0");
-                    assertThat(result.at("/copied/folder").textValue())
+                    assertThat(result.at("/copied/folder").stringValue(null))
                             .as("%s", result)
                             .isNotNull()
-                            .isEqualTo(result.at("/saved/folder").textValue());
-                    assertThat(Instant.parse(result.path("next").asText())).isInTheFuture();
-                    assertThat(result.at("/copied/remark").asText()).doesNotContain("not removed");
+                            .isEqualTo(result.at("/saved/folder").stringValue(null));
+                    assertThat(Instant.parse(result.path("next").asString())).isInTheFuture();
+                    assertThat(result.at("/copied/remark").asString())
+                            .doesNotContain("not removed");
                 });
     }
 }

@@ -3,8 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -17,6 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Backs up a lockstep VM while its guest writes to disk, and restores the backup. The guest appends
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("backup")
 class BackupTest {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("backup");
 
@@ -39,10 +40,10 @@ class BackupTest {
                 long linesBefore = lockstepVm.appendLine();
                 var result = backUp(directory);
                 assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
-                assertThat(result.path("server").asText()).isEqualTo(secondaryServer);
+                assertThat(result.path("server").asString()).isEqualTo(secondaryServer);
                 assertThat(
                                 restoreAndCountLines(
-                                        Path.of(result.path("folder").asText()),
+                                        Path.of(result.path("folder").asString()),
                                         "restored" + round))
                         .isBetween(linesBefore, lockstepVm.appendLine());
             }
@@ -90,11 +91,11 @@ class BackupTest {
 
     private long restoreAndCountLines(Path backup, String name) throws IOException {
         var spec = (ObjectNode) JSON.readTree(backup.resolve("vm.json").toFile());
-        var address = spec.path("nics").path(0).path("address").asText();
+        var address = spec.path("nics").path(0).path("address").asString();
         var newAddress = address.replaceFirst("[0-9]+$", name.endsWith("1") ? "201" : "202");
         spec.put("name", name);
         spec.put("level", "restart");
-        spec.put("commandLine", spec.path("commandLine").asText().replace(address, newAddress));
+        spec.put("commandLine", spec.path("commandLine").asString().replace(address, newAddress));
         ((ObjectNode) spec.path("nics").path(0)).put("address", newAddress).remove("mac");
         var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec.toString());
         assertThat(response.status()).as(response.errorText()).isEqualTo(201);

@@ -149,8 +149,8 @@ class BadInputTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var vm = cluster.vm("large");
-                    assertThat(vm.path("state").asText()).isEqualTo("Waiting");
-                    assertThat(vm.path("explanation").asText())
+                    assertThat(vm.path("state").asString()).isEqualTo("Waiting");
+                    assertThat(vm.path("explanation").asString())
                             .contains(totalMemoryMiB + " MiB needed", "alpha", "bravo");
                 });
         List.of("large", "on-alpha", "on-bravo").forEach(cluster::deleteVm);

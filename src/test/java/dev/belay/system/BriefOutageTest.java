@@ -70,7 +70,7 @@ class BriefOutageTest {
 
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.node(server).path("state").asText().equals("up"));
+                .until(() -> cluster.node(server).path("state").asString().equals("up"));
         assertThat(cluster.node(server).path("incarnation").asLong()).isEqualTo(initialIncarnation);
         assertNoFailover("mirrored", before);
     }
@@ -101,7 +101,7 @@ class BriefOutageTest {
                 .until(
                         () -> cluster.vm("mirrored"),
                         vm ->
-                                vm.path("state").asText().equals("Running")
+                                vm.path("state").asString().equals("Running")
                                         && vm.hasNonNull("secondary"));
     }
 
@@ -153,19 +153,19 @@ class BriefOutageTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(cluster.node(server).path("explanation").asText())
+                        assertThat(cluster.node(server).path("explanation").asString())
                                 .contains("terminated all its VMs")
                                 .doesNotContain("maintenance"));
         cluster.lab().start(server);
         await("server accepts VMs again")
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.node(server).path("state").asText().equals("up"));
+                .until(() -> cluster.node(server).path("state").asString().equals("up"));
     }
 
     private static List<String> serverAndFailoverCount(String vm) {
         var vmJson = cluster.vm(vm);
-        return List.of(vmJson.path("primary").asText(), vmJson.path("failovers").asText());
+        return List.of(vmJson.path("primary").asString(), vmJson.path("failovers").asString());
     }
 
     private static void assertNoFailover(String vm, List<String> before) {

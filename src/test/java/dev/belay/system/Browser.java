@@ -3,8 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -23,6 +22,8 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Drives Chromium the way a user would. This class sends its few WebDriver requests (JSON over
@@ -55,7 +56,7 @@ final class Browser implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Pattern DRIVER_PORT_PATTERN =
             Pattern.compile("successfully on port (\\d+)");
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     private final HttpClient client =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -86,7 +87,7 @@ final class Browser implements AutoCloseable {
                             + "/"
                             + post(newSessionUrl, capabilities(directory))
                                     .path("sessionId")
-                                    .asText();
+                                    .asString();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -149,7 +150,7 @@ final class Browser implements AutoCloseable {
 
     String visibleText(String selector) {
         return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector))
-                .asText();
+                .asString();
     }
 
     void awaitText(String selector, String... expectedTexts) {
@@ -264,14 +265,14 @@ final class Browser implements AutoCloseable {
                                         "Page.captureScreenshot",
                                         Map.of("captureBeyondViewport", true))
                                 .path("data")
-                                .asText());
+                                .asString());
     }
 
     /** Returns the uncaught script errors since the previous call. */
     List<String> drainScriptErrors() {
         return post(sessionUrl + "/se/log", Map.of("type", "browser"))
                 .valueStream()
-                .map(entry -> entry.path("message").asText())
+                .map(entry -> entry.path("message").asString())
                 .filter(message -> message.contains("Uncaught"))
                 .toList();
     }
@@ -282,7 +283,7 @@ final class Browser implements AutoCloseable {
 
     private String findElementUrl(String strategy, String query) {
         var reference = post(sessionUrl + "/element", Map.of("using", strategy, "value", query));
-        return sessionUrl + "/element/" + reference.elements().next().asText();
+        return sessionUrl + "/element/" + reference.iterator().next().asString();
     }
 
     private JsonNode post(String url, Object body) {
@@ -297,7 +298,7 @@ final class Browser implements AutoCloseable {
             if (response.statusCode() != 200) {
                 throw new IllegalStateException(
                         "The WebDriver request %s failed: %s"
-                                .formatted(body, value.path("message").asText()));
+                                .formatted(body, value.path("message").asString()));
             }
             return value;
         } catch (IOException e) {
@@ -354,7 +355,7 @@ final class Browser implements AutoCloseable {
         return evaluate(
                         "axe.run({resultTypes: ['violations']}).then((result) => result.violations.flatMap((rule) => rule.nodes.map((node) => `${rule.id}: ${node.html}`)))")
                 .valueStream()
-                .map(JsonNode::asText)
+                .map(JsonNode::asString)
                 .toList();
     }
 

@@ -46,12 +46,12 @@ class BusyGuestTest {
             driver.awaitMirrored();
 
             var forecast = lab.get("/api/v1/vms/" + VM + "/lockstep-forecast").orElseThrow();
-            assertThat(forecast.path("server").asText()).isEqualTo(source);
+            assertThat(forecast.path("server").asString()).isEqualTo(source);
             assertThat(forecast.path("usedMemoryBytes").asLong()).isBetween(160L << 20, 320L << 20);
             assertThat(forecast.path("writeBytesPerSecond").asLong()).isPositive();
             assertThat(cluster.belay("vm protect %s --level system --dry-run".formatted(VM)))
                     .contains("Entering lockstep takes about");
-            assertThat(cluster.vm(VM).path("level").asText()).isEqualTo("COMPONENT");
+            assertThat(cluster.vm(VM).path("level").asString()).isEqualTo("COMPONENT");
 
             driver.setProtectionLevel("system");
             lab.awaitLockstep(VM, ClusterDriver.TIMEOUT);
@@ -90,6 +90,6 @@ class BusyGuestTest {
                     load.pause();
                     assertThat(cluster.overview()).contains("Clients of busy stall repeatedly");
                 });
-        assertThat(cluster.vm(VM).path("state").asText()).isEqualTo("Lockstep");
+        assertThat(cluster.vm(VM).path("state").asString()).isEqualTo("Lockstep");
     }
 }

@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -12,6 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Checks that a delay costs a VM its mirror only if the link is to blame. */
 @Tag("disks")
@@ -27,7 +27,7 @@ class BusyLinkTest {
         var cluster = new ClusterDriver(lab);
         var guest = new GuestClient(lab.createVm(VM, BusyLinkTest::spec).address());
         new MirroredVmDriver(cluster, VM, guest).awaitMirrored();
-        var peer = cluster.vm(VM).path("secondary").asText();
+        var peer = cluster.vm(VM).path("secondary").asString();
 
         lab.injectFault(peer, ComponentFault.LINK_CONGESTED);
         assertThat(guest.runShell(WRITE + "bs=4M count=30; echo $?")).isEqualTo("0");
@@ -41,7 +41,7 @@ class BusyLinkTest {
         await().atMost(Duration.ofSeconds(30))
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(cluster.vm(VM).path("explanation").asText())
+                        assertThat(cluster.vm(VM).path("explanation").asString())
                                 .contains("a round trip took"));
     }
 

@@ -52,7 +52,7 @@ class CephTest {
         lab.awaitReady(TIMEOUT);
         lab.get("/api/v1/vms")
                 .orElseThrow()
-                .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
+                .forEach(vm -> cluster.deleteVm(vm.path("name").asString()));
     }
 
     @Test
@@ -278,7 +278,7 @@ class CephTest {
     }
 
     private String diskPath(String vm) {
-        return cluster.vm(vm).at("/disks/0/path").asText();
+        return cluster.vm(vm).at("/disks/0/path").asString();
     }
 
     private GuestClient createVm(String name, String... disks) {

@@ -3,8 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
@@ -13,6 +11,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Queries and controls a lab (a cluster simulated on this machine) for system tests. Timeouts are
@@ -83,10 +83,11 @@ record ClusterDriver(Lab lab) {
                                         .orElseThrow()
                                         .path("fates")
                                         .valueStream()
-                                        .filter(forecast -> forecast.path("vm").asText().equals(vm))
+                                        .filter(forecast ->
+                                                forecast.path("vm").asString().equals(vm))
                                         .findFirst()
                                         .orElseThrow(),
-                        forecast -> forecast.path("outcome").asText().equals(outcome));
+                        forecast -> forecast.path("outcome").asString().equals(outcome));
     }
 
     /** Requests an action on a server, such as {@code /activate}. */
@@ -132,7 +133,7 @@ record ClusterDriver(Lab lab) {
     }
 
     String serverOf(String vmName) {
-        return vm(vmName).path("primary").asText();
+        return vm(vmName).path("primary").asString();
     }
 
     long epoch(String vmName) {
@@ -143,7 +144,7 @@ record ClusterDriver(Lab lab) {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(
-                        () -> assertThat(vm(vmName).path("state").asText()).isEqualTo("Running"));
+                        () -> assertThat(vm(vmName).path("state").asString()).isEqualTo("Running"));
     }
 
     void awaitReachable(GuestClient guest) {
@@ -159,7 +160,7 @@ record ClusterDriver(Lab lab) {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     assertThat(epoch(vmName)).isGreaterThan(previousEpoch);
-                    assertThat(vm(vmName).path("state").asText()).isEqualTo("Running");
+                    assertThat(vm(vmName).path("state").asString()).isEqualTo("Running");
                 });
         awaitReachable(guest);
     }
@@ -186,11 +187,14 @@ record ClusterDriver(Lab lab) {
     }
 
     List<String> stepDescriptions(JsonNode report) {
-        return report.path("steps").valueStream().map(step -> step.path("what").asText()).toList();
+        return report.path("steps")
+                .valueStream()
+                .map(step -> step.path("what").asString())
+                .toList();
     }
 
     String raftLeader() {
-        return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
+        return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asString();
     }
 
     /**
@@ -238,7 +242,7 @@ record ClusterDriver(Lab lab) {
     void awaitField(String vmName, String field, String pattern) {
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(vm(vmName).path(field).asText())
+                        assertThat(vm(vmName).path(field).asString("null"))
                                 .as(vmName)
                                 .containsPattern(pattern));
     }

@@ -61,8 +61,8 @@ class ClusterShutdownTest {
         cluster.awaitReachable(web);
         cluster.awaitField("web", "state", "Running");
         cluster.awaitField("db", "state", "Running");
-        assertThat(cluster.vm("idle").path("desired").asText()).isEqualTo("STOPPED");
-        assertThat(lab.get(SHUTDOWN).orElseThrow().path("phase").asText()).isEqualTo("NONE");
+        assertThat(cluster.vm("idle").path("desired").asString()).isEqualTo("STOPPED");
+        assertThat(lab.get(SHUTDOWN).orElseThrow().path("phase").asString()).isEqualTo("NONE");
     }
 
     @AfterEach

@@ -70,7 +70,7 @@ class ComponentFailureTest {
             awaitMigratedFrom(server);
         });
         cluster.awaitRunning(VM_NAME);
-        assertThat(cluster.vm(VM_NAME).path("protection").asText()).isNotEqualTo("PROTECTED");
+        assertThat(cluster.vm(VM_NAME).path("protection").asString()).isNotEqualTo("PROTECTED");
     }
 
     @ParameterizedTest
@@ -149,7 +149,7 @@ class ComponentFailureTest {
                         .until(() ->
                                 cluster.vm(VM_NAME)
                                         .path("protection")
-                                        .asText()
+                                        .asString()
                                         .equals("PROTECTED"));
             }
             vm.setProtectionLevel("component");

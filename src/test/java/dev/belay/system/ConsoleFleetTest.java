@@ -74,7 +74,7 @@ class ConsoleFleetTest {
         open("alpha", "vms");
         browser.awaitText("#vms", FIRST, "erp-production-app-59", "192.0.2.10", "Büro", "never");
         browser.click("Name");
-        assertThat(browser.evaluate(NAMES).get(0).asText()).isEqualTo("erp-production-app-59");
+        assertThat(browser.evaluate(NAMES).get(0).asString()).isEqualTo("erp-production-app-59");
         browser.click("Name");
         browser.fill("text", "büro");
         assertThat(browser.evaluate(NAMES)).hasSize(3);
@@ -156,7 +156,7 @@ class ConsoleFleetTest {
         browser.saveScreenshots("hotplug");
         browser.click("Close");
         await().atMost(ClusterDriver.TIMEOUT).until(() -> !cluster.vm(FIRST).has("adding"));
-        assertThat(cluster.vm(FIRST).path("pending").findValuesAsText("field"))
+        assertThat(cluster.vm(FIRST).path("pending").findValuesAsString("field"))
                 .containsExactly("cpus");
         browser.click("Summary");
 
@@ -212,7 +212,7 @@ class ConsoleFleetTest {
         browser.click(other);
 
         browser.awaitText("header", "Log out ada", other);
-        assertThat(browser.evaluate("location.href").asText())
+        assertThat(browser.evaluate("location.href").asString())
                 .isEqualTo("%s/#/vm/%s/backups".formatted(lab.apiUri(other), vm));
         browser.awaitText(".tasks", "by ada on " + server, "done");
         browser.awaitTrue(

@@ -67,7 +67,7 @@ class ConsoleLabTest {
         LAB.lab().nodes().forEach(LAB.lab()::start);
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
         for (var vm : LAB.lab().get("/api/v1/vms").orElseThrow()) {
-            cluster.deleteVm(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asString());
         }
         assertThat(scriptErrors).as("uncaught script errors").isEmpty();
     }
@@ -206,12 +206,12 @@ class ConsoleLabTest {
         browser.awaitText(".old", "not responding", "another node");
         browser.awaitText("main.stale h1", "Last known");
         browser.saveScreenshots("cut-off");
-        var alternateUrl = browser.evaluate("document.querySelector('.old a').href").asText();
+        var alternateUrl = browser.evaluate("document.querySelector('.old a').href").asString();
         LAB.lab().start(WITNESS);
         browser.awaitTrue("!document.querySelector('.old') && !!document.querySelector('.new')");
 
         assertThat(alternateUrl).isEqualTo(LAB.lab().apiUri("alpha") + "/#/new");
-        assertThat(browser.evaluate("document.querySelector('textarea').value").asText())
+        assertThat(browser.evaluate("document.querySelector('textarea').value").asString())
                 .contains("name: half-typed");
         browser.click("Overview");
         LAB.lab().createVm(TestVm.of("later").withoutGuest());
@@ -298,7 +298,7 @@ class ConsoleLabTest {
     private void awaitShopVmField(String jsonPointer, String value) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("shop").at(jsonPointer).asText()).isEqualTo(value));
+                        assertThat(cluster.vm("shop").at(jsonPointer).asString()).isEqualTo(value));
     }
 
     /**

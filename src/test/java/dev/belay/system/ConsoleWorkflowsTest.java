@@ -58,7 +58,7 @@ class ConsoleWorkflowsTest {
             LAB.lab()
                     .get("/api/v1/vms")
                     .orElseThrow()
-                    .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
+                    .forEach(vm -> cluster.deleteVm(vm.path("name").asString()));
             assertThat(browser.drainScriptErrors()).isEmpty();
         }
     }
@@ -208,7 +208,7 @@ class ConsoleWorkflowsTest {
     private void awaitDiskPathAndProtection(String pathFragment) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("new").at("/disks/0/path").asText())
+                        assertThat(cluster.vm("new").at("/disks/0/path").asString())
                                 .as(() -> browser.visibleText(".tasks"))
                                 .contains(pathFragment));
         new DebianTestVm(LAB.lab(), "new", "").awaitProtected();
@@ -303,8 +303,8 @@ class ConsoleWorkflowsTest {
                 .orElseThrow()
                 .path("events")
                 .valueStream()
-                .filter(event -> event.at("/event/type").asText().equals("VmStarted"))
-                .map(event -> Instant.parse(event.path("at").asText()))
+                .filter(event -> event.at("/event/type").asString().equals("VmStarted"))
+                .map(event -> Instant.parse(event.path("at").asString()))
                 .toList()
                 .getLast();
     }

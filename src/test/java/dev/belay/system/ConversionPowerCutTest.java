@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.util.List;
@@ -13,6 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
 
 /** Cuts a server's power at random moments of level changes and migrations (safety rule 53). */
 @Tag("disks")
@@ -65,7 +65,7 @@ class ConversionPowerCutTest {
                 if (change == Change.MIGRATE_TO_MIRROR
                         || change == Change.MIGRATE_TO_THIRD_SERVER) {
                     awaitVm(vm ->
-                            vm.path("state").asText().equals("Raising")
+                            vm.path("state").asString().equals("Raising")
                                     || vm.path("movingTo").isNull());
                 }
                 int delay = random.nextInt(change.millis);
@@ -76,11 +76,11 @@ class ConversionPowerCutTest {
                                         random.nextInt(4) == 0 && vm.hasNonNull("secondary")
                                                 ? "secondary"
                                                 : "primary")
-                                .asText();
+                                .asString();
                 lab.cutPower(victim);
                 System.err.printf(
                         "seed %d: cut %s %d ms into %s. %s%n",
-                        seed, victim, delay, change, vm.path("explanation").asText());
+                        seed, victim, delay, change, vm.path("explanation").asString());
                 awaitRunningWithout(victim, guest);
                 acknowledged = writer.replyCount();
             }
@@ -95,14 +95,14 @@ class ConversionPowerCutTest {
         boolean isInLockstep = change == Change.LOWER || change == Change.SYNC_AFTER_TAKEOVER;
         driver.setProtectionLevel(isInLockstep ? "system" : "component");
         awaitVm(vm ->
-                vm.path("state").asText().equals(isInLockstep ? "Lockstep" : "Running")
-                        && vm.path("protection").asText().equals("PROTECTED")
+                vm.path("state").asString().equals(isInLockstep ? "Lockstep" : "Running")
+                        && vm.path("protection").asString().equals("PROTECTED")
                         && vm.path("movingTo").isNull());
     }
 
     private void begin(Change change, MirroredVmDriver driver) {
         var before = cluster.vm(VM);
-        var pair = List.of(before.path("primary").asText(), before.path("secondary").asText());
+        var pair = List.of(before.path("primary").asString(), before.path("secondary").asString());
         switch (change) {
             case RAISE -> driver.setProtectionLevel("system");
             case LOWER -> driver.setProtectionLevel("component");
@@ -118,9 +118,9 @@ class ConversionPowerCutTest {
                 lab.post("/api/v1/vms/" + VM + "/switchover");
                 // A takeover leaves one copy, until the disks are mirrored again.
                 awaitVm(vm ->
-                        vm.path("primary").asText().equals(pair.getLast())
-                                && (vm.at("/progress/stage").asText().equals("MEMORY")
-                                        || vm.path("state").asText().equals("Lockstep")));
+                        vm.path("primary").asString().equals(pair.getLast())
+                                && (vm.at("/progress/stage").asString().equals("MEMORY")
+                                        || vm.path("state").asString().equals("Lockstep")));
             }
         }
     }
@@ -128,9 +128,9 @@ class ConversionPowerCutTest {
     private void awaitRunningWithout(String victim, GuestClient guest) {
         awaitVm(vm ->
                 vm.hasNonNull("primary")
-                        && !vm.path("primary").asText().equals(victim)
-                        && List.of("Running", "Lockstep").contains(vm.path("state").asText())
-                        && !vm.path("secondary").asText().equals(victim));
+                        && !vm.path("primary").asString().equals(victim)
+                        && List.of("Running", "Lockstep").contains(vm.path("state").asString())
+                        && !vm.path("secondary").asString().equals(victim));
         cluster.awaitReachable(guest);
     }
 

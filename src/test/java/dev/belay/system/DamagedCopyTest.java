@@ -143,7 +143,7 @@ class DamagedCopyTest {
                                 .get("/api/v1/servers/bravo")
                                 .orElseThrow()
                                 .path("state")
-                                .asText()
+                                .asString()
                                 .equals("fenced"));
         vm.on("alpha").edit(block.offset(), DiskCopiesDriver.BLOCK_BYTES);
 
@@ -227,7 +227,7 @@ class DamagedCopyTest {
     private void awaitVerdicts(String... verdicts) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(vm.status().path("copies").findValuesAsText("verdict"))
+                        assertThat(vm.status().path("copies").findValuesAsString("verdict"))
                                 .containsExactly(verdicts));
     }
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.TestVm;
 import java.time.Instant;
 import java.util.List;
@@ -14,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests damping, the limits on Belay's automatic actions: disarming (temporarily disabling
@@ -37,7 +37,7 @@ class DampingSystemTest {
                         "/api/v1/disarm",
                         "{\"forSeconds\": 25, \"reason\": \"new switch\", \"by\": \"ada\"}");
         assertThat(response.status()).as("%s", response).isEqualTo(200);
-        var disarmedUntil = Instant.parse(response.body().path("until").asText());
+        var disarmedUntil = Instant.parse(response.body().path("until").asString());
         awaitVmExplanation("held", "by ada: new switch");
 
         cluster.lab().crashNodeProcess("witness");
@@ -70,13 +70,16 @@ class DampingSystemTest {
     @Test
     void serverThatFailsThreeTimesIsUsedOnlyAsLastResort() {
         var flappingServer = cluster.lab().servers().getFirst();
-        while (!cluster.node(flappingServer).path("state").asText().equals("quarantined")) {
+        while (!cluster.node(flappingServer).path("state").asString().equals("quarantined")) {
             assertThat(cluster.node(flappingServer).path("incarnation").asLong()).isLessThan(10);
             cluster.lab().cutPower(flappingServer);
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() ->
-                            cluster.node(flappingServer).path("state").asText().startsWith("fenc"));
+                            cluster.node(flappingServer)
+                                    .path("state")
+                                    .asString()
+                                    .startsWith("fenc"));
             cluster.lab().start(flappingServer);
             cluster.lab().awaitReady(flappingServer, ClusterDriver.TIMEOUT);
         }
@@ -142,15 +145,15 @@ class DampingSystemTest {
                         RawApi.call(api, "GET", "/api/v1/servers/" + server, "")
                                 .body()
                                 .path("explanation")
-                                .asText())
+                                .asString())
                 .toList();
     }
 
     private static Instant fencedAt(JsonNode report) {
         return report.path("steps")
                 .valueStream()
-                .filter(step -> step.path("what").asText().contains("can no longer start VMs"))
-                .map(step -> Instant.parse(step.path("at").asText()))
+                .filter(step -> step.path("what").asString().contains("can no longer start VMs"))
+                .map(step -> Instant.parse(step.path("at").asString()))
                 .findFirst()
                 .orElseThrow();
     }
@@ -159,7 +162,7 @@ class DampingSystemTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(cluster.vm(vm).path("explanation").asText())
+                        assertThat(cluster.vm(vm).path("explanation").asString())
                                 .contains(expectedText));
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -13,17 +13,19 @@ class DashboardTest {
     @Test
     void noTileIsGreenWithoutData() throws IOException {
         var panels =
-                new ObjectMapper()
+                Mappers.PLAIN
                         .readTree(Path.of("../../deployment/package/belay-dashboard.json").toFile())
                         .path("panels");
-        assertThat(panels.valueStream().filter(panel -> panel.path("type").asText().equals("stat")))
+        assertThat(
+                        panels.valueStream()
+                                .filter(panel -> panel.path("type").asString().equals("stat")))
                 .isNotEmpty()
                 .allSatisfy(tile -> {
-                    assertThat(tile.at("/targets/0/expr").asText()).doesNotContain("vector(");
+                    assertThat(tile.at("/targets/0/expr").asString()).doesNotContain("vector(");
                     assertThat(tile.at("/targets/0/instant").asBoolean())
                             .as("tile shows only the current value")
                             .isTrue();
-                    assertThat(tile.at("/fieldConfig/defaults/thresholds/steps/0/color").asText())
+                    assertThat(tile.at("/fieldConfig/defaults/thresholds/steps/0/color").asString())
                             .isEqualTo("red");
                 });
     }

@@ -46,7 +46,7 @@ class DebianServerTest {
             assertThat(vm.postAction("/protect?level=system").status()).isEqualTo(202);
             LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
             long linesBeforeBackup = writer.replyCount();
-            var backup = Path.of(vm.backUp(directory).path("folder").asText());
+            var backup = Path.of(vm.backUp(directory).path("folder").asString());
             long linesAfterBackup = writer.replyCount();
             assertThat(linesAfterBackup)
                     .as("guest wrote during the backup")
@@ -78,13 +78,13 @@ class DebianServerTest {
                         RawApi.call(LAB.lab(), "GET", "/api/v1/vms/" + vm.name() + "/addresses", "")
                                 .body()
                                 .at("/0/addresses/0")
-                                .asText())
+                                .asString())
                 .isEqualTo(vm.address());
         vm.run(
                 "echo HandlePowerKey=ignore >>/etc/systemd/logind.conf; systemctl restart systemd-logind");
         assertThat(vm.postAction("/stop").status()).isEqualTo(202);
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.vm(vm.name()).path("state").asText().equals("Stopped"));
+                .until(() -> cluster.vm(vm.name()).path("state").asString().equals("Stopped"));
     }
 
     private void migrate(DebianTestVm vm) {

@@ -3,9 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.programs.DebianGuest;
 import java.io.IOException;
@@ -15,13 +13,16 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A test VM with a SATA disk and an e1000e NIC. It runs the Debian server image that {@code
  * deployment/guest/server.sh} builds.
  */
 record DebianTestVm(Lab lab, String name, String address) {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** Creates the VM, and waits until its guest responds. */
     static DebianTestVm create(Lab lab, String name, String firmware) throws IOException {
@@ -88,7 +89,7 @@ record DebianTestVm(Lab lab, String name, String address) {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = new ClusterDriver(lab).vm(name);
-                    assertThat(vm.path("protection").asText())
+                    assertThat(vm.path("protection").asString())
                             .as("%s", vm.path("explanation"))
                             .isEqualTo("PROTECTED");
                 });

@@ -109,7 +109,7 @@ class DecayingDiskTest {
                                         remedy.matcher(
                                                         cluster.vm("old")
                                                                 .path("explanation")
-                                                                .asText())
+                                                                .asString())
                                                 .results()
                                                 .findFirst(),
                                 Optional::isPresent);

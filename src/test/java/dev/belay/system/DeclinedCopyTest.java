@@ -44,7 +44,7 @@ class DeclinedCopyTest {
             assertThatThrownBy(() ->
                             cluster.belay("vm protect %s --level system --wait".formatted(VM)))
                     .hasMessageFindingMatch("did not enter lockstep.*" + RATES);
-            assertThat(cluster.vm(VM).path("explanation").asText())
+            assertThat(cluster.vm(VM).path("explanation").asString())
                     .contains("its disks are mirrored");
             assertThat(cluster.serverOf(VM)).isEqualTo(server);
 

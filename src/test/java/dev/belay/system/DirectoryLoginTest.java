@@ -3,8 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.node.NullNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.unboundid.ldap.sdk.LDAPConnection;
 import com.unboundid.ldap.sdk.LDAPException;
 import com.unboundid.ldap.sdk.Modification;
@@ -29,6 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.NullNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Logs in with Samba's Active Directory. Each test continues where the previous one ended. */
 @Tag("login")
@@ -69,7 +69,7 @@ class DirectoryLoginTest {
                 (ObjectNode)
                         LoginLab.send(lab, "GET", "/providers", adminToken, Map.of()).body().get(0);
         var settings = new HashMap<String, Object>();
-        current.<ObjectNode>without("name")
+        current.without("name")
                 .properties()
                 .forEach(field -> settings.put(field.getKey(), field.getValue()));
         if (changes.containsKey("servers")) {
@@ -77,7 +77,7 @@ class DirectoryLoginTest {
                             LoginLab.send(lab, "PUT", PATH, adminToken, with(settings, changes))
                                     .body()
                                     .path("detail")
-                                    .asText())
+                                    .asString())
                     .contains("bindPassword");
         }
         settings.put("bindPassword", PASSWORD);
@@ -95,7 +95,7 @@ class DirectoryLoginTest {
     private static List<String> test() throws IOException {
         return LoginLab.send(lab, "POST", PATH + "/test", adminToken, Map.of())
                 .body()
-                .findValuesAsText("result");
+                .findValuesAsString("result");
     }
 
     @Test
@@ -141,8 +141,8 @@ class DirectoryLoginTest {
     void refusesEveryoneButEnabledMembersWithTheirPassword() throws IOException {
         var namesake = logIn("ada@example.test", PASSWORD);
 
-        assertThat(namesake.body().path("role").asText()).isEqualTo("VIEWER");
-        assertThat(Instant.parse(namesake.body().path("end").asText()))
+        assertThat(namesake.body().path("role").asString()).isEqualTo("VIEWER");
+        assertThat(Instant.parse(namesake.body().path("end").asString()))
                 .isBefore(Instant.now().plus(Duration.ofHours(9)));
         assertThat(logIn("ada", PASSWORD).status()).isEqualTo(401);
         assertThat(logIn("dora@example.test", "").status()).isEqualTo(422);
@@ -257,7 +257,7 @@ class DirectoryLoginTest {
         var session = logIn("dora@example.test", PASSWORD).token();
         controller.pause();
 
-        assertThat(logIn("dora@example.test", PASSWORD).body().path("detail").asText())
+        assertThat(logIn("dora@example.test", PASSWORD).body().path("detail").asString())
                 .contains("example.test is unavailable");
         assertThat(test()).hasSize(2).allSatisfy(result -> assertThat(result).contains("connect"));
         assertThat(LoginLab.send(lab, "GET", "/vms", session, Map.of()).status()).isEqualTo(200);
@@ -271,7 +271,7 @@ class DirectoryLoginTest {
                         LoginLab.send(lab, "GET", "/session", session, Map.of())
                                 .body()
                                 .path("role")
-                                .asText())
+                                .asString())
                 .isEqualTo("VIEWER");
         LoginLab.send(lab, "DELETE", PATH, adminToken, Map.of());
         assertThat(LoginLab.send(lab, "GET", "/vms", session, Map.of()).status()).isEqualTo(401);

@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.DiskCopy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
+import tools.jackson.databind.JsonNode;
 
 /** Inspects the two copies of the disk of a VM that has a shell, and finds places to damage. */
 record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
@@ -60,9 +60,13 @@ record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = cluster.vm(name);
-                    assertThat(vm.path("state").asText()).as("%s", vm).isIn("Running", "Lockstep");
-                    assertThat(vm.path("protection").asText()).as("%s", vm).isEqualTo("PROTECTED");
-                    assertThat(vm.at("/diskCopies/copies").findValuesAsText("verdict"))
+                    assertThat(vm.path("state").asString())
+                            .as("%s", vm)
+                            .isIn("Running", "Lockstep");
+                    assertThat(vm.path("protection").asString())
+                            .as("%s", vm)
+                            .isEqualTo("PROTECTED");
+                    assertThat(vm.at("/diskCopies/copies").findValuesAsString("verdict"))
                             .as("%s", vm)
                             .containsExactly("SOUND", "SOUND");
                 });
@@ -80,13 +84,15 @@ record DiskCopiesDriver(ClusterDriver cluster, String name, GuestClient guest) {
                                                 .valueStream()
                                                 .filter(incident ->
                                                         incident.path("server")
-                                                                .asText()
+                                                                .asString()
                                                                 .equals(server))
                                                 .filter(incident ->
-                                                        !Instant.parse(incident.path("at").asText())
+                                                        !Instant.parse(
+                                                                        incident.path("at")
+                                                                                .asString())
                                                                 .isBefore(since))
                                                 .map(incident ->
-                                                        incident.path("description").asText()))
+                                                        incident.path("description").asString()))
                                 .as("%s", cluster.vm(name))
                                 .anySatisfy(description ->
                                         assertThat(description).containsPattern(pattern)));

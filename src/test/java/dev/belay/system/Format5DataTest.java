@@ -3,8 +3,6 @@ package dev.belay.system;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.HttpServer;
 import dev.belay.backup.BackupDirectory;
 import java.io.IOException;
@@ -19,6 +17,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests the upgrade from release 0.4.0 (data format 5) by starting this build on cluster data
@@ -63,7 +63,7 @@ class Format5DataTest extends ScriptedRecordingTestBase {
     @Test
     void renamedVmExistsOnlyUnderItsNewName() {
         assertEventually(() ->
-                assertThat(get("/api/v1/vms").valueStream().map(vm -> vm.path("name").asText()))
+                assertThat(get("/api/v1/vms").valueStream().map(vm -> vm.path("name").asString()))
                         .containsExactlyInAnyOrder("blank", "db", "twin", "vault", "web"));
     }
 
@@ -88,9 +88,9 @@ class Format5DataTest extends ScriptedRecordingTestBase {
 
         assertEventually(() ->
                 assertThat(get("/api/v1/cluster/links").path("paths"))
-                        .filteredOn(path -> path.path("link").asText().equals("10.92.0.0/24"))
-                        .filteredOn(path -> path.path("state").asText().equals("UP"))
-                        .extracting(path -> path.path("from").asText())
+                        .filteredOn(path -> path.path("link").asString().equals("10.92.0.0/24"))
+                        .filteredOn(path -> path.path("state").asString().equals("UP"))
+                        .extracting(path -> path.path("from").asString())
                         .containsExactlyInAnyOrder("alpha", "bravo"));
     }
 
@@ -145,11 +145,11 @@ class Format5DataTest extends ScriptedRecordingTestBase {
             var vm = cluster().vm("blank");
             assertThat(vm.path("epoch").asLong()).isGreaterThan(recorded.path("epoch").asLong());
             assertThat(vm.path("trouble")).isEqualTo(recorded.path("trouble"));
-            assertThat(vm.path("state").asText()).isEqualTo("Running");
-            assertThat(vm.path("explanation").asText()).contains("maxRestarts");
+            assertThat(vm.path("state").asString()).isEqualTo("Running");
+            assertThat(vm.path("explanation").asString()).contains("maxRestarts");
         });
 
-        assertThat(get("/api/v1/vms/blank/failovers").findValuesAsText("cause"))
+        assertThat(get("/api/v1/vms/blank/failovers").findValuesAsString("cause"))
                 .filteredOn(cause -> cause.contains("health check"))
                 .hasSize(1);
     }
@@ -166,10 +166,10 @@ class Format5DataTest extends ScriptedRecordingTestBase {
                         .isNotEqualTo(recorded));
 
         var result = lastNightlyBackup(get("/api/v1/backup-jobs"));
-        var backup = new BackupDirectory(Path.of(result.path("folder").asText()));
-        assertThat(result.path("remark").asText()).doesNotContain("read in full");
+        var backup = new BackupDirectory(Path.of(result.path("folder").asString()));
+        assertThat(result.path("remark").asString()).doesNotContain("read in full");
         assertThat(backup.parentBackup().map(BackupDirectory::path))
-                .contains(Path.of(recorded.asText()));
+                .contains(Path.of(recorded.asString()));
         assertThat(checksumInBackup(backup.path(), tempDir)).isEqualTo(RECORDING.checksum("web"));
 
         // The jobs would run again after each revert of "web", and could block the next revert.
@@ -197,7 +197,7 @@ class Format5DataTest extends ScriptedRecordingTestBase {
     }
 
     private long vaultMemoryKiB() throws Exception {
-        var guest = new GuestClient(cluster().vm("vault").path("address").asText());
+        var guest = new GuestClient(cluster().vm("vault").path("address").asString());
         var line = onGuestNetwork(() -> guest.runShell("grep MemTotal /proc/meminfo"));
         return Long.parseLong(line.replaceAll("\\D", ""));
     }

@@ -79,12 +79,12 @@ class Format5LoginTest {
                         "/session",
                         "",
                         Map.of("name", "ada", "password", "correct horse"));
-        assertThat(withoutCode.body().path("type").asText()).endsWith("code-required");
+        assertThat(withoutCode.body().path("type").asString()).endsWith("code-required");
 
         var login =
                 logIn(
                         LoginLab.codeAt(
-                                RECORDING.json("totp.json").path("key").asText(),
+                                RECORDING.json("totp.json").path("key").asString(),
                                 RawApi.nodeTime(lab.apiUri(NODE)).getEpochSecond()));
 
         assertThat(login.status()).as("%s", login.body()).isEqualTo(200);
@@ -95,8 +95,8 @@ class Format5LoginTest {
     void onlyUnusedRecoveryCodeWorks() throws IOException {
         var codes = RECORDING.json("totp.json");
 
-        assertThat(logIn(codes.path("used").asText()).status()).isEqualTo(401);
-        assertThat(logIn(codes.path("unused").asText()).status()).isEqualTo(200);
+        assertThat(logIn(codes.path("used").asString()).status()).isEqualTo(401);
+        assertThat(logIn(codes.path("unused").asString()).status()).isEqualTo(200);
     }
 
     private LoginLab.Answer logIn(String code) throws IOException {

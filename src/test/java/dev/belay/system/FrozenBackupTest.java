@@ -2,7 +2,7 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.programs.DebianGuest;
 import java.io.IOException;
 import java.net.http.HttpClient;
@@ -39,10 +39,10 @@ class FrozenBackupTest {
         var responseLines = backUp(directory);
 
         assertThat(responseLines).noneMatch(line -> line.contains("warning"));
-        var result = new ObjectMapper().readTree(responseLines.getLast());
+        var result = Mappers.PLAIN.readTree(responseLines.getLast());
         assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
         var firstBlock =
-                readFirstBlock(Path.of(result.path("folder").asText(), "root.qcow2"), directory);
+                readFirstBlock(Path.of(result.path("folder").asString(), "root.qcow2"), directory);
         assertThat(firstBlock[1024 + 56] & 0xff).as("ext4 magic number").isEqualTo(0x53);
         assertThat(firstBlock[INCOMPAT_FEATURES_OFFSET] & NEEDS_RECOVERY_FLAG).isZero();
         guest.awaitServices(System.err::println);

@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import java.io.IOException;
@@ -13,6 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Hangs real guests, with each type of health check at another protection level. */
 @Tag("failover")
@@ -30,7 +30,7 @@ class GuestHealthTest {
         lab.repairAll();
         lab.get("/api/v1/vms")
                 .orElseThrow()
-                .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
+                .forEach(vm -> cluster.deleteVm(vm.path("name").asString()));
     }
 
     /** Without its pvpanic driver, the guest cannot tell QEMU that it has crashed. */
@@ -53,7 +53,7 @@ class GuestHealthTest {
                                 .bootId()
                                 .filter(id -> !id.equals(bootId))
                                 .isPresent());
-        assertThat(cluster.lastFailoverReport(name).path("cause").asText())
+        assertThat(cluster.lastFailoverReport(name).path("cause").asString())
                 .contains("health check (" + target + ") failed");
         assertThat(guest.diskLineCount()).isEqualTo(1);
         assertThat(cluster.overview())
@@ -82,7 +82,7 @@ class GuestHealthTest {
         await().during(Duration.ofSeconds(15))
                 .pollInterval(Duration.ofSeconds(1))
                 .atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.vm("dog").path("protection").asText().equals("PROTECTED"));
+                .until(() -> cluster.vm("dog").path("protection").asString().equals("PROTECTED"));
         assertRestartsAfterHang("dog", guest, "watchdog device");
     }
 
@@ -143,13 +143,14 @@ class GuestHealthTest {
         cluster.awaitField("typo", "protection", "^PROTECTED");
 
         assertThat(cluster.vm("blank").path("failovers").asInt()).isEqualTo(1);
-        assertThat(cluster.lastFailoverReport("blank").path("guest").asText()).isEqualTo("FAILING");
+        assertThat(cluster.lastFailoverReport("blank").path("guest").asString())
+                .isEqualTo("FAILING");
         // Released clients would otherwise show it as in progress for ever.
         assertThat(cluster.lastFailoverReport("blank").hasNonNull("totalMs")).isTrue();
         assertThat(lab.get("/api/v1/concerns").orElseThrow().path("concerns"))
                 .anyMatch(concern ->
-                        concern.path("id").asText().equals("vm/blank")
-                                && concern.path("urgency").asText().equals("NOW"));
+                        concern.path("id").asString().equals("vm/blank")
+                                && concern.path("urgency").asString().equals("NOW"));
         assertThat(cluster.vm("typo").path("failovers").asInt()).isZero();
     }
 

@@ -82,7 +82,7 @@ class HotplugTest {
                     .until(() ->
                             cluster.vm(name)
                                     .path("primary")
-                                    .asText()
+                                    .asString()
                                     .equals(cluster.otherServer(server)));
             cluster.awaitReachable(guest);
             assertThat(guest.bootId().equals(bootId)).isEqualTo(isLockstep);
@@ -145,7 +145,7 @@ class HotplugTest {
 
         cluster.awaitField("web", "explanation", "disk 'extra' could not be added");
         vm.awaitProtected();
-        assertThat(cluster.vm("web").path("pending").findValuesAsText("field"))
+        assertThat(cluster.vm("web").path("pending").findValuesAsString("field"))
                 .containsExactly("disks[extra]");
         assertThat(vm.guest().runShell("ls /sys/class/net; ls -d /dev/vd*"))
                 .isEqualTo("eth0 eth1 lo /dev/vda");

@@ -59,7 +59,8 @@ class ImagesTest {
         assertThat(response.status()).as(response.errorText()).isEqualTo(201);
         awaitBooted();
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.vm("imaged").path("protection").asText().equals("PROTECTED"));
+                .until(() ->
+                        cluster.vm("imaged").path("protection").asString().equals("PROTECTED"));
         assertThat(callApi("DELETE", IMAGES_PATH + "/boot", "").errorText())
                 .contains("in use by VM imaged");
 

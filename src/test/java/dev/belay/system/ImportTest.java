@@ -61,7 +61,7 @@ class ImportTest {
                 LAB.lab().name());
 
         try {
-            var importedDisk = cluster.vm("esxi").at("/disks/0/path").asText();
+            var importedDisk = cluster.vm("esxi").at("/disks/0/path").asString();
             assertThat(
                             Script.run(
                                     System.getenv("BELAY_QEMU_IMG"),
@@ -117,7 +117,7 @@ class ImportTest {
         assertThat(Script.run(command.split(" "))).contains("is stopped", "start " + name);
 
         try {
-            var importedDisk = Path.of(cluster.vm(name).at("/disks/0/path").asText());
+            var importedDisk = Path.of(cluster.vm(name).at("/disks/0/path").asString());
             vm.postAction("/start");
             vm.awaitBoot();
             var originalServer = cluster.serverOf(name);

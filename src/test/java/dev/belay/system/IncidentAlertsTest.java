@@ -89,7 +89,7 @@ class IncidentAlertsTest {
         var report = cluster.lastFailoverReport("web");
         var lastStep = report.path("steps").valueStream().toList().getLast();
         assertThat(result.path("asForecast").asBoolean()).as("%s", result).isTrue();
-        assertThat(lastStep.path("what").asText()).isEqualTo("guest passed its health check");
+        assertThat(lastStep.path("what").asString()).isEqualTo("guest passed its health check");
         assertThat(result.at("/vms/0/measured/afterMs").asLong())
                 .isEqualTo(lastStep.path("afterMs").asLong())
                 .isEqualTo(report.path("totalMs").asLong());

@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.backup.BackupChain;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.lab.Lab;
@@ -21,6 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** Boots backups in isolation while their VM runs at the same address. */
 @Tag("backup")
@@ -46,12 +46,12 @@ class IsolatedRestoreTest {
         cluster.belay("backup job set nightly --target nas --tag tested --test-every week");
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(tests("web").at("/0/outcome").asText())
+                        assertThat(tests("web").at("/0/outcome").asString())
                                 .as("%s", tests("web"))
                                 .isEqualTo("PASSED"));
         assertThat(cluster.belay("vm backup verify " + target)).doesNotContain("damaged");
         assertThat(guest.runShell("cat /data/trace")).isEmpty();
-        var good = tests("web").at("/0/backup").asText();
+        var good = tests("web").at("/0/backup").asString();
 
         // The port stays closed in the backup, while the running VM answers on it.
         guest.runShell("echo 'echo no-service; sleep 9999' >/data/at-boot; sync");

@@ -2,10 +2,6 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JavaType;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.ArrayList;
@@ -13,6 +9,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.introspect.BeanPropertyDefinition;
 
 /**
  * Lists the JSON property names that one mapper writes and reads. Types are identified by labels
@@ -75,7 +75,7 @@ final class JsonNames {
         var rawClass = type.getRawClass();
         if (rawClass.isEnum()) {
             return Stream.of(rawClass.getEnumConstants())
-                    .map(constant -> mapper.<JsonNode>valueToTree(constant).asText())
+                    .map(constant -> mapper.<JsonNode>valueToTree(constant).asString())
                     .sorted()
                     .toList()
                     .toString();
@@ -88,13 +88,19 @@ final class JsonNames {
         }
         assertThat(rawClass.isRecord()).as("%s is a record", rawClass).isTrue();
         var jsonValueAccessor =
-                mapper.getSerializationConfig().introspect(type).findJsonValueAccessor();
+                mapper._serializationContext()
+                        .introspectBeanDescription(type)
+                        .findJsonValueAccessor();
         if (jsonValueAccessor != null) {
             return "as " + jsonValueAccessor.getRawType().getSimpleName();
         }
         var writtenProperties = visitWrittenProperties(label, type);
         var readProperties =
-                mapper.getDeserializationConfig().introspect(type).findProperties().stream()
+                mapper
+                        ._deserializationContext()
+                        .introspectBeanDescription(type)
+                        .findProperties()
+                        .stream()
                         .filter(BeanPropertyDefinition::hasConstructorParameter)
                         .map(property ->
                                 property.getName()
@@ -115,7 +121,7 @@ final class JsonNames {
                         .map(RecordComponent::getName)
                         .toList();
         var writtenProperties = new ArrayList<String>();
-        var serializer = mapper.getSerializerProviderInstance().findValueSerializer(type, null);
+        var serializer = mapper._serializationContext().findValueSerializer(type);
         for (var properties = serializer.properties(); properties.hasNext(); ) {
             var property = properties.next();
             int componentIndex = components.indexOf(property.getMember().getName());

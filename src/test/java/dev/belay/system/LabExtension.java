@@ -127,7 +127,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     private static void printConsoles(Lab lab) {
         try {
             for (var vm : lab.get("/api/v1/vms").orElseThrow()) {
-                var vmName = vm.path("name").asText();
+                var vmName = vm.path("name").asString();
                 System.err.println("--- last lines on the console of " + vmName);
                 System.err.println(RawApi.getText(lab, "/api/v1/vms/" + vmName + "/console"));
             }
@@ -164,13 +164,13 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         lab.awaitReady(ClusterDriver.TIMEOUT);
         var cluster = new ClusterDriver(lab);
         for (var vm : lab.get("/api/v1/vms").orElseThrow()) {
-            cluster.deleteVm(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asString());
         }
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
                         lab.servers().stream()
-                                .map(server -> cluster.node(server).path("state").asText())
+                                .map(server -> cluster.node(server).path("state").asString())
                                 .allMatch("up"::equals));
         clearSharedStorage(lab);
     }

@@ -39,7 +39,7 @@ final class LabHost implements AutoCloseable {
                         .readTree(Script.run("ip", "-j", "route", "get", address))
                         .get(0)
                         .required("dev")
-                        .asText();
+                        .asString();
         Script.run(
                 "sh",
                 "-ec",

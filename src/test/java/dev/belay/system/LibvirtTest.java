@@ -64,7 +64,7 @@ class LibvirtTest {
 
         vm.runBelayVmCommand("alpha", "adopt --mirror");
         vm.start();
-        assertThat(cluster.vm("web").path("level").asText()).isEqualTo("COMPONENT");
+        assertThat(cluster.vm("web").path("level").asString()).isEqualTo("COMPONENT");
         assertThat(vm.guest().diskLineCount()).isEqualTo(1);
         assertThat(vm.guest().runShell(hardwareCommand))
                 .contains("efi")
@@ -166,8 +166,8 @@ class LibvirtTest {
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> {
                         var vmJson = cluster.vm("app");
-                        assertThat(vmJson.path("protection").asText()).isNotEqualTo("PROTECTED");
-                        return vmJson.path("state").asText().equals("Running")
+                        assertThat(vmJson.path("protection").asString()).isNotEqualTo("PROTECTED");
+                        return vmJson.path("state").asString().equals("Running")
                                 && vmJson.toString().contains("The trial start failed");
                     });
             assertThat(

@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import java.io.IOException;
@@ -12,6 +11,7 @@ import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** Freezes the file system of a guest in lockstep for a backup. */
 @Tag("backup")
@@ -40,7 +40,8 @@ class LockstepFreezeTest {
 
             var backup = newestBackup(lab);
             assertThat(backup.path("freezeHeld").booleanValue()).as("%s", backup).isTrue();
-            var disk = ChecksummedVm.extract(backup.path("folder").asText(), directory).toString();
+            var disk =
+                    ChecksummedVm.extract(backup.path("folder").asString(), directory).toString();
             assertThat(Script.run("dumpe2fs", "-h", disk))
                     .contains("has_journal")
                     .doesNotContain("needs_recovery");

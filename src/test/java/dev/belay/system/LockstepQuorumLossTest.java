@@ -3,8 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -18,6 +17,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Partitions the two servers of a lockstep VM from the Raft quorum, but not from each other. A
@@ -131,12 +131,15 @@ class LockstepQuorumLossTest {
                 .untilAsserted(() ->
                         assertThat(SERVERS)
                                 .allSatisfy(server -> {
-                                    assertThat(serverAsSeenByWitness(server).path("state").asText())
+                                    assertThat(
+                                                    serverAsSeenByWitness(server)
+                                                            .path("state")
+                                                            .asString())
                                             .isEqualTo("frozen");
                                     assertThat(
                                                     serverAsSeenByWitness(server)
                                                             .path("explanation")
-                                                            .asText())
+                                                            .asString())
                                             .contains("Fencing is suspended", "more than half");
                                 }));
 
@@ -151,7 +154,7 @@ class LockstepQuorumLossTest {
     /** Returns each server's incarnation, a counter that increases when the server is fenced. */
     private static List<String> incarnations() {
         return SERVERS.stream()
-                .map(server -> serverAsSeenByWitness(server).path("incarnation").asText())
+                .map(server -> serverAsSeenByWitness(server).path("incarnation").asString())
                 .toList();
     }
 
@@ -227,10 +230,6 @@ class LockstepQuorumLossTest {
     }
 
     private static JsonNode readJson(Path file) {
-        try {
-            return new ObjectMapper().readTree(file.toFile());
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return Mappers.PLAIN.readTree(file.toFile());
     }
 }

@@ -232,7 +232,7 @@ class LockstepTest {
         try (var writer = new ContinuousClient(lockstepVm.address(), 8)) {
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> !lockstepVm.vmJson().path("state").asText().equals("Lockstep"));
+                    .until(() -> !lockstepVm.vmJson().path("state").asString().equals("Lockstep"));
             assertThat(lockstepVm.primary()).isEqualTo(primary);
             cluster.repair(secondary);
             lockstepVm.awaitLockstep();
@@ -324,7 +324,7 @@ class LockstepTest {
                                         .get("/api/v1/servers/" + node.name())
                                         .orElseThrow()
                                         .path("incarnation")
-                                        .asText()))
+                                        .asString()))
                 .toList();
     }
 
@@ -419,14 +419,14 @@ class LockstepTest {
                     assertThat(maintenance.path("empty").asBoolean())
                             .as("%s", maintenance)
                             .isTrue();
-                    assertThat(maintenance.path("unprotected").path(0).asText()).isEqualTo(VM);
+                    assertThat(maintenance.path("unprotected").path(0).asString()).isEqualTo(VM);
                 });
         cluster.awaitSingleQemu(VM);
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var vm = lockstepVm.vmJson();
-                    assertThat(vm.path("protection").asText()).isEqualTo("DEGRADED");
-                    assertThat(vm.path("explanation").asText())
+                    assertThat(vm.path("protection").asString()).isEqualTo("DEGRADED");
+                    assertThat(vm.path("explanation").asString())
                             .contains("belay server activate " + evacuatedServer);
                 });
 
@@ -440,7 +440,10 @@ class LockstepTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
-                        cluster.node(evacuatedServer).path("state").asText().equals("maintenance"));
+                        cluster.node(evacuatedServer)
+                                .path("state")
+                                .asString()
+                                .equals("maintenance"));
 
         lockstepVm.assertUninterruptedWithWrites(
                 () -> {
@@ -481,9 +484,9 @@ class LockstepTest {
     private static List<Object> pairFingerprint() {
         var vm = lockstepVm.vmJson();
         return List.of(
-                vm.path("state").asText(),
-                vm.path("primary").asText(),
-                vm.path("secondary").asText(),
+                vm.path("state").asString(),
+                vm.path("primary").asString(),
+                vm.path("secondary").asString(),
                 vm.path("epoch").asLong(),
                 vm.path("failovers").asInt(),
                 lockstepVm.qemuProcesses());
@@ -504,7 +507,7 @@ class LockstepTest {
         postVmAction("/stop?kill=true");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> lockstepVm.vmJson().path("state").asText().equals("Stopped"));
+                .until(() -> lockstepVm.vmJson().path("state").asString().equals("Stopped"));
         postVmAction("/start");
         lockstepVm.awaitLockstep();
     }

@@ -3,12 +3,12 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Controls a lockstep VM, which runs on a primary and a secondary server at once. The driver keeps
@@ -60,19 +60,19 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     String primary() {
-        return vmJson().path("primary").asText();
+        return vmJson().path("primary").asString();
     }
 
     String secondary() {
-        return vmJson().path("secondary").asText();
+        return vmJson().path("secondary").asString();
     }
 
     void awaitLockstep() {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    assertThat(vmJson().path("state").asText()).isEqualTo("Lockstep");
-                    assertThat(vmJson().path("protection").asText()).isEqualTo("PROTECTED");
+                    assertThat(vmJson().path("state").asString()).isEqualTo("Lockstep");
+                    assertThat(vmJson().path("protection").asString()).isEqualTo("PROTECTED");
                 });
     }
 
@@ -88,7 +88,7 @@ final class LockstepVmDriver implements AutoCloseable {
             lab.healNetwork(node);
         }
         lab.awaitReady(ClusterDriver.TIMEOUT);
-        var level = vmJson().path("level").asText();
+        var level = vmJson().path("level").asString();
         if (!level.equals("SYSTEM")) {
             lab.post("/api/v1/vms/" + VM + "/protect?level=system");
         }
@@ -126,8 +126,8 @@ final class LockstepVmDriver implements AutoCloseable {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = vmJson();
-                    assertThat(vm.path("state").asText()).isIn("Running", "Raising", "Lockstep");
-                    assertThat(vm.path("primary").asText())
+                    assertThat(vm.path("state").asString()).isIn("Running", "Raising", "Lockstep");
+                    assertThat(vm.path("primary").asString())
                             .matches(primary ->
                                     expectedServer.isEmpty() || primary.equals(expectedServer));
                     assertThat(client.stats().replyCount())

@@ -1,6 +1,5 @@
 package dev.belay.system;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import java.io.IOException;
@@ -9,6 +8,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.Map;
+import tools.jackson.databind.JsonNode;
 
 /** Logs in to a lab's nodes. */
 final class LoginLab {
@@ -25,7 +25,7 @@ final class LoginLab {
     static String inviteFirstUser(Lab lab, String node) throws IOException {
         return sendAsRoot(lab, node, "POST", "/users", "{\"name\": \"ada\", \"role\": \"admin\"}")
                 .required("word")
-                .asText();
+                .asString();
     }
 
     /** Root on a node needs no login. The request must succeed. */

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.installed.RequiredClusterVersion;
 import dev.belay.lab.Lab;
@@ -17,6 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** Tests clusters of which only two of the three listed nodes have ever run (safety rule 45). */
 @Tag("update")
@@ -111,7 +111,7 @@ class LowestVersionTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(get(node, "health/ready").path("why").asText())
+                        assertThat(get(node, "health/ready").path("why").asString())
                                 .contains("version is too old"));
         assertThat(lab.dataDirectory(node).resolve(RequiredClusterVersion.FILE_NAME))
                 .doesNotExist();

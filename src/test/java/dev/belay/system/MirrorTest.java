@@ -67,7 +67,7 @@ class MirrorTest {
                 cluster.awaitEvacuated(evacuatedServer);
             });
             assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(evacuatedServer));
-            assertThat(cluster.vm(VM).path("level").asText()).isEqualTo("RESTART");
+            assertThat(cluster.vm(VM).path("level").asString()).isEqualTo("RESTART");
         } finally {
             cluster.postServerAction(evacuatedServer, "/activate");
         }
@@ -98,7 +98,7 @@ class MirrorTest {
         var qemu = cluster.lab().qemuProcesses(VM).getFirst();
         ProcessHandle.of(qemu.pid()).orElseThrow().destroyForcibly();
         cluster.awaitNewerEpoch(VM, initialState.path("epoch").asLong(), guest);
-        assertThat(cluster.serverOf(VM)).isEqualTo(initialState.path("primary").asText());
+        assertThat(cluster.serverOf(VM)).isEqualTo(initialState.path("primary").asString());
         assertThat(guest.diskLineCount()).isEqualTo(lineCount);
     }
 
@@ -120,7 +120,7 @@ class MirrorTest {
             mirroredVm.setProtectionLevel("system");
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> cluster.vm(VM).path("state").asText().equals("Lockstep"));
+                    .until(() -> cluster.vm(VM).path("state").asString().equals("Lockstep"));
             mirroredVm.setProtectionLevel("restart");
             mirroredVm.awaitMirrored();
         });
@@ -143,7 +143,7 @@ class MirrorTest {
         mirroredVm.postAction("/stop");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
+                .until(() -> cluster.vm(VM).path("state").asString().equals("Stopped"));
     }
 
     /**
@@ -188,7 +188,7 @@ class MirrorTest {
                                 .get("/api/v1/servers/" + server)
                                 .orElseThrow()
                                 .path("state")
-                                .asText()
+                                .asString()
                                 .equals("fenced"));
         mirroredVm.postAction("/start");
         cluster.awaitReachable(guest);

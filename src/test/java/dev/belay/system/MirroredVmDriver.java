@@ -21,11 +21,11 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = cluster.vm(name);
-                    assertThat(vm.path("state").asText()).isEqualTo("Running");
-                    assertThat(vm.path("secondary").asText())
+                    assertThat(vm.path("state").asString()).isEqualTo("Running");
+                    assertThat(vm.path("secondary").asString())
                             .as("mirror server: %s", vm.path("explanation"))
-                            .isEqualTo(cluster.otherServer(vm.path("primary").asText()));
-                    assertThat(vm.path("protection").asText()).isEqualTo("PROTECTED");
+                            .isEqualTo(cluster.otherServer(vm.path("primary").asString()));
+                    assertThat(vm.path("protection").asString()).isEqualTo("PROTECTED");
                 });
         cluster.awaitReachable(guest);
         cluster.awaitSingleQemu(name);
@@ -51,7 +51,7 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
             disruption.run();
             cluster.awaitNewerEpoch(name, initialState.path("epoch").asLong(), guest);
         });
-        assertThat(cluster.serverOf(name)).isEqualTo(initialState.path("secondary").asText());
+        assertThat(cluster.serverOf(name)).isEqualTo(initialState.path("secondary").asString());
         cluster.assertSingleQemu(name);
     }
 

@@ -77,7 +77,7 @@ class MissingQemuTest {
                 await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
                         .untilAsserted(() ->
-                                assertThat(cluster.node("bravo").path("explanation").asText())
+                                assertThat(cluster.node("bravo").path("explanation").asString())
                                         .contains("Lockstep is unavailable", "self-test failed"));
                 cluster.awaitReachable(guest);
                 cluster.awaitSingleQemu("single");
@@ -113,9 +113,10 @@ class MissingQemuTest {
                                             .path("maintenance")
                                             .path("remaining")
                                             .path(0);
-                            assertThat(remainingVm.path("vm").asText()).isEqualTo("stays");
+                            assertThat(remainingVm.path("vm").asString()).isEqualTo("stays");
                             assertThat(remainingVm.path("moves").asBoolean()).isFalse();
-                            assertThat(remainingVm.path("why").asText()).contains("--restart-vms");
+                            assertThat(remainingVm.path("why").asString())
+                                    .contains("--restart-vms");
                         });
                 assertThat(cluster.epoch("stays")).isEqualTo(originalEpoch);
 
@@ -158,7 +159,7 @@ class MissingQemuTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("single").path("explanation").asText())
+                        assertThat(cluster.vm("single").path("explanation").asString())
                                 .contains(expectedText));
     }
 

@@ -7,7 +7,6 @@ import static dev.belay.programs.EmulatedServers.otherServer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.programs.EmulatedServers;
 import dev.belay.programs.SharedDiskVm;
 import dev.belay.programs.StorageServers;
@@ -26,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests VMs on nfs-ganesha and tgt. The servers are emulated machines, because they need the
@@ -164,8 +164,8 @@ class NfsAndLunTest {
         assertThat(refusedRevertTo(lun(5))).contains("On bravo", "The server itself uses it");
         belay("vm", "revert", "saved", "first", "--yes", "--storage", "disk1=" + lun(3));
 
-        assertThat(vm("saved").at("/disks/0/path").asText()).startsWith("/mnt/vms/saved-disk0-");
-        assertThat(vm("saved").at("/disks/1/path").asText()).isEqualTo(lun(3));
+        assertThat(vm("saved").at("/disks/0/path").asString()).startsWith("/mnt/vms/saved-disk0-");
+        assertThat(vm("saved").at("/disks/1/path").asString()).isEqualTo(lun(3));
         assertThat(storage.run("head -qc 5 /data/nfs/export/saved-disk0-*.raw /data/iscsi/lun3"))
                 .isEqualTo("savedsaved");
         var rewrite =
@@ -192,7 +192,7 @@ class NfsAndLunTest {
                 "saved",
                 "explanation",
                 "Running on .* Not protected.* On bravo: .*recover_lost_locks");
-        assertThat(vm("saved").path("protection").asText()).isEqualTo("DEGRADED");
+        assertThat(vm("saved").path("protection").asString()).isEqualTo("DEGRADED");
 
         cluster.run("bravo", setting.formatted("N"));
         awaitField("saved", "protection", "^PROTECTED");
@@ -238,7 +238,7 @@ class NfsAndLunTest {
         awaitField("web", "protection", "^PROTECTED");
         assertThat(GUEST.appendLineToDisk("first")).contains(1L);
         BLOCKS.write('A');
-        var source = vm("web").path("primary").asText();
+        var source = vm("web").path("primary").asString();
         assertThat(belay("what-if", source))
                 .contains("web restarts on %s after 25.0 s".formatted(otherServer(source)));
 
@@ -264,7 +264,7 @@ class NfsAndLunTest {
     @Order(6)
     void lateWritesLandOnlyWithoutExclusion() throws IOException {
         awaitField("web", "protection", "^PROTECTED");
-        var server = vm("web").path("primary").asText();
+        var server = vm("web").path("primary").asString();
         SERVERS.forEach(each -> cluster.run(each, MOUNT.formatted(VERSION_3)));
         cluster.run(server, START_CONTROL_WRITERS);
 
@@ -305,14 +305,14 @@ class NfsAndLunTest {
     @Test
     @Order(7)
     void guestSurvivesPowerCutWhileVmWithoutReservationsWaits() throws IOException {
-        var server = vm("web").path("primary").asText();
+        var server = vm("web").path("primary").asString();
         cluster.run("bravo", LVM + "lvm lvchange -ay vg/thick");
         var spec = SharedDiskVm.withoutGuest("volume", List.of("/dev/vg/thick"));
         spec.putObject("placement").putArray("prefer").add(server);
         create(spec);
         awaitField(
                 "volume", "explanation", "Running on server %s.*no fence agent".formatted(server));
-        assertThat(vm("volume").path("protection").asText()).isEqualTo("DEGRADED");
+        assertThat(vm("volume").path("protection").asString()).isEqualTo("DEGRADED");
         awaitField("web", "protection", "^PROTECTED");
         assertThat(GUEST.appendLineToDisk("fourth")).contains(4L);
         BLOCKS.write('P');
@@ -323,8 +323,8 @@ class NfsAndLunTest {
         assertThat(GUEST.diskLineCount()).isEqualTo(4);
         assertThat(BLOCKS.read()).isEqualTo(BLOCKS.all('P'));
 
-        assertThat(vm("volume").path("state").asText()).isEqualTo("FailingOver");
-        assertThat(vm("volume").path("explanation").asText()).contains("confirm-off " + server);
+        assertThat(vm("volume").path("state").asString()).isEqualTo("FailingOver");
+        assertThat(vm("volume").path("explanation").asString()).contains("confirm-off " + server);
         belay("server", "confirm-off", server, "--yes-i-checked");
         awaitField("volume", "explanation", "Running on server " + otherServer(server));
     }
@@ -350,8 +350,8 @@ class NfsAndLunTest {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = vm(name);
-                    assertThat(vm.path(field).asText())
-                            .as(vm.path("explanation").asText())
+                    assertThat(vm.path(field).asString())
+                            .as(vm.path("explanation").asString())
                             .containsPattern(pattern);
                 });
     }

@@ -52,7 +52,7 @@ class NodeIdentityTest {
                                                             "/api/v1/servers",
                                                             "")
                                                     .body()
-                                                    .findValuesAsText("state"))
+                                                    .findValuesAsString("state"))
                                     .as("node states reported by %s", node)
                                     .containsOnly("up"));
         }
@@ -197,7 +197,7 @@ class NodeIdentityTest {
                                                             "")
                                                     .body()
                                                     .path("why")
-                                                    .asText())
+                                                    .asString())
                                     .contains("is full"));
             createVmViaOtherServer("meanwhile", server);
             assertVmNotRestarted("db", initialQemus);

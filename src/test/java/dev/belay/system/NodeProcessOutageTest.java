@@ -116,7 +116,7 @@ class NodeProcessOutageTest {
     }
 
     private void enterLockstep() {
-        if (!cluster.vm(LOCKSTEP).path("level").asText().equals("SYSTEM")) {
+        if (!cluster.vm(LOCKSTEP).path("level").asString().equals("SYSTEM")) {
             lab.post("/api/v1/vms/" + LOCKSTEP + "/protect?level=system");
         }
         lab.awaitLockstep(LOCKSTEP, ClusterDriver.TIMEOUT);
@@ -168,7 +168,7 @@ class NodeProcessOutageTest {
         for (var vm : GUESTS.keySet()) {
             await(vm + " is protected")
                     .atMost(ClusterDriver.TIMEOUT)
-                    .until(() -> cluster.vm(vm).path("protection").asText().equals("PROTECTED"));
+                    .until(() -> cluster.vm(vm).path("protection").asString().equals("PROTECTED"));
         }
     }
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.node.NullNode;
 import dev.belay.lab.Lab;
 import java.io.IOException;
 import java.net.URI;
@@ -22,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.NullNode;
 
 /** Logs in with Keycloak. Each test continues where the previous one ended. */
 @Tag("login")
@@ -87,7 +87,7 @@ class OidcLoginTest {
                 .body()
                 .get(0)
                 .path("result")
-                .asText();
+                .asString();
     }
 
     @Test
@@ -122,7 +122,7 @@ class OidcLoginTest {
             logInAtKeycloak(browser, "dora");
 
             browser.awaitText("main", "logged in as dora~", "@sso, with the role operator");
-            assertThat(browser.evaluate("location.href").asText())
+            assertThat(browser.evaluate("location.href").asString())
                     .isEqualTo(lab.apiUri("bravo") + "/#/admin");
         }
         for (var path : List.of("/providers", "/events?max=1000", "/activity")) {
@@ -141,7 +141,7 @@ class OidcLoginTest {
                     LoginLab.send(lab, "POST", "/oidc-logins/sso", "", Map.of())
                             .body()
                             .path("url")
-                            .asText();
+                            .asString();
             browser.open(URI.create(foreignLogin));
             logInAtKeycloak(browser, "outsider");
             browser.awaitText(".refusal", "state does not match");

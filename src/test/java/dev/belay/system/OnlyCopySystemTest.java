@@ -62,7 +62,7 @@ class OnlyCopySystemTest {
         awaitServerState(server, "fenced");
         assertKeepsWriting(guest);
         assertThat(guest.bootId()).contains(bootId);
-        assertThat(cluster.vm("pinned").path("state").asText()).isEqualTo("FailingOver");
+        assertThat(cluster.vm("pinned").path("state").asString()).isEqualTo("FailingOver");
 
         lab.cutPower(server);
         confirmOff(server);
@@ -85,7 +85,7 @@ class OnlyCopySystemTest {
                 .until(() ->
                         cluster.vm(vm.name())
                                 .path("explanation")
-                                .asText()
+                                .asString()
                                 .matches(".*disks: [1-9].*"));
         lab.powerOffSwitch();
         assertKeepsWriting(vm.guest());
@@ -170,7 +170,7 @@ class OnlyCopySystemTest {
     private void awaitServerState(String server, String state) {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.node(server).path("state").asText(), state::equals);
+                .until(() -> cluster.node(server).path("state").asString(), state::equals);
     }
 
     /** The first confirmation fences the server, and the second one is the proof. */

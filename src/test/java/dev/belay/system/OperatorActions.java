@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.lab.TestVm;
 import dev.belay.os.Directories;
@@ -22,6 +21,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** Carries out an operator's actions with the command line, and updates the model. */
 final class OperatorActions {
@@ -344,7 +344,7 @@ final class OperatorActions {
         expectRefusal("vm restore " + backup + " --as " + vm.name);
         cluster.belay("vm restore %s --replace --as %s --wait".formatted(backup, vm.name));
         vm.data = Objects.requireNonNull(vm.dataByBackup.get(backup));
-        vm.description = cluster.vm(vm.name).path("description").asText("");
+        vm.description = cluster.vm(vm.name).path("description").asString("");
         takeDevices(vm, vm, backup);
         vm.isRunning = true;
         vm.hasDisks = true;
@@ -408,7 +408,7 @@ final class OperatorActions {
                                                             && !result.hasNonNull("failed"))
                                             .as("%s", result)
                                             .isTrue();
-                                    assertThat(Instant.parse(result.path("next").asText()))
+                                    assertThat(Instant.parse(result.path("next").asString()))
                                             .isBetween(now, now.plus(Duration.ofMinutes(61)));
                                 }));
     }

@@ -61,7 +61,7 @@ class OperatorSequenceTest {
                         lab.get("/api/v1/vms")
                                 .orElseThrow()
                                 .valueStream()
-                                .map(vm -> vm.path("name").asText()))
+                                .map(vm -> vm.path("name").asString()))
                 .containsExactlyInAnyOrderElementsOf(
                         model.existing.stream().map(vm -> vm.name).toList());
         var files = lab.get("/api/v1/disks").orElseThrow().path("disks");
@@ -71,11 +71,11 @@ class OperatorSequenceTest {
                     files.valueStream()
                             .filter(file ->
                                     file.path("explanation")
-                                                    .asText()
+                                                    .asString()
                                                     .startsWith(
                                                             "In use by VM '%s'".formatted(vm.name))
                                             && file.path("newest").asBoolean())
-                            .map(file -> Path.of(file.path("path").asText()))
+                            .map(file -> Path.of(file.path("path").asString()))
                             .toList();
             assertThat(copies)
                     .as("the up-to-date copies of %s in %s", vm.name, files)
@@ -94,13 +94,13 @@ class OperatorSequenceTest {
         assertThat(
                         listed.valueStream()
                                 .filter(backup -> backup.path("snapshot").asBoolean())
-                                .map(backup -> backup.path("name").asText()))
+                                .map(backup -> backup.path("name").asString()))
                 .as("the snapshots of " + vm.name)
                 .containsExactlyElementsOf(List.copyOf(vm.dataBySnapshot.keySet()).reversed());
         assertThat(
                         listed.valueStream()
-                                .filter(backup -> backup.path("series").asText().equals("manual"))
-                                .map(backup -> backup.path("folder").asText()))
+                                .filter(backup -> backup.path("series").asString().equals("manual"))
+                                .map(backup -> backup.path("folder").asString()))
                 .as("the backups of " + vm.name)
                 .containsExactlyElementsOf(List.copyOf(vm.dataByBackup.keySet()).reversed());
     }

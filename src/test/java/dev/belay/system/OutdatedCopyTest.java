@@ -60,8 +60,8 @@ class OutdatedCopyTest {
                 .until(() -> {
                     belay(true, "server confirm-off " + lost + " --yes-i-checked");
                     return VMS.stream()
-                            .allMatch(
-                                    vm -> cluster.vm(vm).path("state").asText().equals("Waiting"));
+                            .allMatch(vm ->
+                                    cluster.vm(vm).path("state").asString().equals("Waiting"));
                 });
         assertThat(belay(false, "status")).contains("start copied --from-outdated-copy");
         assertThat(belay(false, "vm start copied --from-outdated-copy"))
@@ -100,7 +100,7 @@ class OutdatedCopyTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(
-                        () -> assertThat(cluster.vm(vm).path("state").asText()).isEqualTo(state));
+                        () -> assertThat(cluster.vm(vm).path("state").asString()).isEqualTo(state));
     }
 
     private static String belay(boolean succeeds, String arguments)

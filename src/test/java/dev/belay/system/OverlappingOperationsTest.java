@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -16,6 +15,7 @@ import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests overlapping long-running operations on a real guest. A wrapper around qemu-img blocks disk
@@ -69,7 +69,7 @@ class OverlappingOperationsTest {
         startBlockedSnapshot("one");
         var target = cluster.otherServer(cluster.serverOf("web"));
         lab.post("/api/v1/vms/web/move?to=" + target);
-        assertThat(cluster.vm("web").at("/transfer/waitingFor").asText()).contains("snapshot");
+        assertThat(cluster.vm("web").at("/transfer/waitingFor").asString()).contains("snapshot");
         for (var job : List.of("verify", "backup?to=" + lab.sharedDirectory())) {
             assertThat(RawApi.call(lab, "POST", "/api/v1/vms/web/" + job, "").errorText())
                     .contains("migration of VM 'web'");
@@ -79,9 +79,9 @@ class OverlappingOperationsTest {
         awaitProtected();
 
         startBlockedSnapshot("two");
-        assertThat(lab.post("/api/v1/vms/web/stop?kill=true").at("/warnings/0").asText())
+        assertThat(lab.post("/api/v1/vms/web/stop?kill=true").at("/warnings/0").asString())
                 .contains("aborts the snapshot");
-        assertThat(awaitTaskOutcome("FAILED").path("message").asText()).contains("powered off");
+        assertThat(awaitTaskOutcome("FAILED").path("message").asString()).contains("powered off");
         Files.delete(COPYING_BLOCKED_MARKER);
         awaitVmState("Stopped");
         lab.post("/api/v1/vms/web/start");
@@ -93,7 +93,8 @@ class OverlappingOperationsTest {
         startBlockedSnapshot("four");
         lab.post("/api/v1/vms/web/stop");
         assertThat(guest.appendLineToDisk("after the snapshot")).contains(3L);
-        assertThat(cluster.vm("web").path("explanation").asText()).contains("shutdown is waiting");
+        assertThat(cluster.vm("web").path("explanation").asString())
+                .contains("shutdown is waiting");
         unblockAndAwaitSnapshot();
         awaitVmState("Stopped");
 
@@ -130,9 +131,9 @@ class OverlappingOperationsTest {
     }
 
     private JsonNode awaitTaskOutcome(String expectedState) {
-        awaitCondition(() -> !latestTask().path("state").asText().equals("RUNNING"));
+        awaitCondition(() -> !latestTask().path("state").asString().equals("RUNNING"));
         var task = latestTask();
-        assertThat(task.path("state").asText()).as("%s", task).isEqualTo(expectedState);
+        assertThat(task.path("state").asString()).as("%s", task).isEqualTo(expectedState);
         return task;
     }
 
@@ -141,7 +142,7 @@ class OverlappingOperationsTest {
     }
 
     private void awaitVmState(String state) {
-        awaitCondition(() -> cluster.vm("web").path("state").asText().equals(state));
+        awaitCondition(() -> cluster.vm("web").path("state").asString().equals(state));
     }
 
     private void awaitProtected() {

@@ -2,7 +2,7 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -214,9 +214,8 @@ class PackageTest {
         installAndRunInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
 
         var sbom =
-                new ObjectMapper()
-                        .readTree(CLEAN_ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
-        assertThat(sbom.findValuesAsText("name"))
+                Mappers.PLAIN.readTree(CLEAN_ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
+        assertThat(sbom.findValuesAsString("name"))
                 .contains(
                         "qemu-system-x86",
                         "ovmf",

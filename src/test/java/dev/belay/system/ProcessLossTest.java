@@ -158,7 +158,7 @@ class ProcessLossTest {
 
         assertThat(cluster.serverOf("killed")).isEqualTo(server);
         assertThat(guest.diskLineCount()).isEqualTo(1);
-        assertThat(cluster.lastFailoverReport("killed").path("cause").asText())
+        assertThat(cluster.lastFailoverReport("killed").path("cause").asString())
                 .contains("QEMU exited");
         cluster.assertSingleQemu("killed");
         cluster.deleteVm("killed");
@@ -174,7 +174,7 @@ class ProcessLossTest {
         cluster.awaitNewerEpoch("panics", initialEpoch, guest);
 
         assertThat(guest.bootId()).isNotEqualTo(bootId);
-        assertThat(cluster.lastFailoverReport("panics").path("cause").asText())
+        assertThat(cluster.lastFailoverReport("panics").path("cause").asString())
                 .contains("kernel panic");
         cluster.deleteVm("panics");
     }
@@ -184,7 +184,7 @@ class ProcessLossTest {
         var guest = cluster.createVm("stopped", TestVm.Disk.EPHEMERAL);
         RawApi.call(cluster.lab(), "POST", "/api/v1/vms/stopped/stop", "");
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.vm("stopped").path("state").asText().equals("Stopped"));
+                .until(() -> cluster.vm("stopped").path("state").asString().equals("Stopped"));
         assertThat(cluster.lab().serversRunning("stopped")).isEmpty();
 
         RawApi.call(cluster.lab(), "POST", "/api/v1/vms/stopped/start", "");

@@ -68,13 +68,13 @@ class QueuedStartsTest {
                     vms.valueStream()
                             .filter(vm -> vm.path("turn").isInt())
                             .peek(vm ->
-                                    assertThat(vm.path("explanation").asText())
+                                    assertThat(vm.path("explanation").asString())
                                             .contains("position " + vm.path("turn").asInt()))
                             .forEach(vm -> queuePositions.add(vm.path("turn").asInt()));
                     return vms.valueStream()
                             .allMatch(vm ->
-                                    vm.path("primary").asText().equals(survivor)
-                                            && vm.path("state").asText().equals("Running"));
+                                    vm.path("primary").asString().equals(survivor)
+                                            && vm.path("state").asString().equals("Running"));
                 });
 
         assertThat(queuePositions).as("reported queue positions").contains(1, 2);

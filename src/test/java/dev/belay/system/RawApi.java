@@ -1,7 +1,6 @@
 package dev.belay.system;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import java.io.IOException;
 import java.net.URI;
@@ -13,16 +12,18 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Sends raw HTTP requests to a node of a test cluster, for cases that {@link Lab} does not support.
  */
 final class RawApi {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     record Response(int status, JsonNode body) {
         String errorText() {
-            return body.path("detail").asText() + " " + body.path("errors");
+            return body.path("detail").asString() + " " + body.path("errors");
         }
     }
 
@@ -34,13 +35,9 @@ final class RawApi {
 
     static Response call(URI apiUri, String method, String path, String jsonBody) {
         var response = send(apiUri, method, path, jsonBody);
-        try {
-            return new Response(
-                    response.statusCode(),
-                    response.body().isEmpty() ? JSON.nullNode() : JSON.readTree(response.body()));
-        } catch (IOException e) {
-            throw new IllegalStateException(method + " " + path + " did not return JSON", e);
-        }
+        return new Response(
+                response.statusCode(),
+                response.body().isEmpty() ? JSON.nullNode() : JSON.readTree(response.body()));
     }
 
     static String getText(Lab lab, String path) {

@@ -38,7 +38,7 @@ class RealClockTest {
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
         await().atMost(COPY_TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
+                .until(() -> cluster.vm(VM).path("protection").asString().equals("PROTECTED"));
 
         awaitAccurateClock(guest);
 
@@ -89,7 +89,7 @@ class RealClockTest {
     }
 
     private static String vmExplanation(ClusterDriver cluster) {
-        return cluster.vm(VM).path("explanation").asText();
+        return cluster.vm(VM).path("explanation").asString();
     }
 
     private static void awaitAccurateClock(DebianGuest guest) {

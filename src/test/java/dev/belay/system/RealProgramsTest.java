@@ -59,7 +59,7 @@ class RealProgramsTest {
             LAB.lab().post("/api/v1/vms/" + VM + "/stop?kill=true");
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
+                    .until(() -> cluster.vm(VM).path("state").asString().equals("Stopped"));
             LAB.lab().post("/api/v1/vms/" + VM + "/start");
             guest.awaitServices(System.err::println);
             assertThat(clients.stopAndAudit()).isEqualTo(audit);

@@ -45,7 +45,7 @@ class RedundantLinksTest {
         cluster = new ClusterDriver(lab);
         mirrored = MirroredVmDriver.create(cluster, "mirrored");
         twin = LockstepVmDriver.create(lab);
-        subnet = lab.get(LINKS).orElseThrow().at("/links/0/subnet").asText();
+        subnet = lab.get(LINKS).orElseThrow().at("/links/0/subnet").asString();
     }
 
     @AfterAll
@@ -63,7 +63,7 @@ class RedundantLinksTest {
     }
 
     private static List<String> pathStates() {
-        return lab.get(LINKS).orElseThrow().findValuesAsText("state");
+        return lab.get(LINKS).orElseThrow().findValuesAsString("state");
     }
 
     private static void awaitAllPathsUp() {

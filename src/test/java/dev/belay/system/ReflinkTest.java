@@ -51,7 +51,7 @@ class ReflinkTest {
 
     private String snapshot(String name) throws IOException {
         cluster.belay("vm snapshot web %s --wait".formatted(name));
-        return lab.get("/api/v1/vms/web/backups").orElseThrow().at("/0/folder").asText();
+        return lab.get("/api/v1/vms/web/backups").orElseThrow().at("/0/folder").asString();
     }
 
     private Path diskOf(String vm) {

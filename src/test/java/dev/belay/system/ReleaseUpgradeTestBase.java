@@ -3,10 +3,9 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.chaos.NetworkNamespace;
 import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.input.Mappers;
 import dev.belay.lab.LabOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -34,6 +33,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Checks that an upgrade from an earlier release loses nothing. Each subclass starts the current
@@ -43,7 +44,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class ReleaseUpgradeTestBase {
     private static final Path RELEASES_DIRECTORY = Path.of("releases");
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** The fields that depend on where a VM runs. All other fields change only on request. */
     private static final List<String> VOLATILE_VM_FIELDS =
@@ -133,7 +134,7 @@ abstract class ReleaseUpgradeTestBase {
          * boot.
          */
         private void linkBootFile(JsonNode recordedPath, String targetEnvVar) {
-            var path = Path.of(recordedPath.asText());
+            var path = Path.of(recordedPath.asString());
             if (recordedPath.isNull() || Files.exists(path)) {
                 return;
             }
@@ -181,7 +182,7 @@ abstract class ReleaseUpgradeTestBase {
 
         Map<String, String> checksumsByVm() throws IOException {
             var vmNames =
-                    jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
+                    jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asString()).toList();
             return Files.readAllLines(directory.resolve("disks.txt")).stream()
                     .map(line -> line.split(" ", 2))
                     .filter(fields -> vmNames.contains(fields[0]))
@@ -228,7 +229,7 @@ abstract class ReleaseUpgradeTestBase {
     void preservesAllFailoverReports() {
         for (var vm : recording.jsonLines("failovers.jsonl")) {
             var expected = vm.path("failovers").valueStream().toArray(JsonNode[]::new);
-            var path = "/api/v1/vms/" + vm.path("vm").asText() + "/failovers";
+            var path = "/api/v1/vms/" + vm.path("vm").asString() + "/failovers";
             assertEventually(() -> {
                 var actual = get(path);
                 assertThat(actual.size()).isGreaterThanOrEqualTo(expected.length);
@@ -249,14 +250,14 @@ abstract class ReleaseUpgradeTestBase {
             assertEventually(() ->
                     assertUnchangedExcept(
                             expected,
-                            cluster.vm(expected.path("name").asText()),
+                            cluster.vm(expected.path("name").asString()),
                             VOLATILE_VM_FIELDS));
         }
         for (var expected : recording.json("servers.json")) {
             assertEventually(() ->
                     assertUnchangedExcept(
                             expected,
-                            cluster.node(expected.path("name").asText()),
+                            cluster.node(expected.path("name").asString()),
                             VOLATILE_SERVER_FIELDS));
         }
     }
@@ -271,12 +272,12 @@ abstract class ReleaseUpgradeTestBase {
     void vmsRunWithDataIntact() throws IOException {
         var recordedVm =
                 recording.jsonLines("vms.jsonl").stream()
-                        .filter(vm -> vm.path("name").asText().equals(LOCKSTEP_VM))
+                        .filter(vm -> vm.path("name").asString().equals(LOCKSTEP_VM))
                         .findFirst()
                         .orElseThrow();
         assertEventually(() -> {
             var actual = cluster.vm(LOCKSTEP_VM);
-            assertThat(actual.path("state").asText()).isEqualTo("Lockstep");
+            assertThat(actual.path("state").asString()).isEqualTo("Lockstep");
             assertThat(actual.path("epoch").asLong())
                     .isGreaterThan(recordedVm.path("epoch").asLong());
         });
@@ -297,7 +298,7 @@ abstract class ReleaseUpgradeTestBase {
 
     void awaitChecksum(String vm, String expectedChecksum) {
         assertEventually(() -> {
-            var address = cluster.vm(vm).path("address").asText();
+            var address = cluster.vm(vm).path("address").asString();
             assertThat(onGuestNetwork(() -> requestChecksum(address)))
                     .as(vm)
                     .contains(expectedChecksum);
@@ -324,10 +325,10 @@ abstract class ReleaseUpgradeTestBase {
     static List<String> describeDiskFiles(String vm, JsonNode files) {
         return files.path("disks")
                 .valueStream()
-                .filter(file -> file.path("vm").asText().equals(vm))
+                .filter(file -> file.path("vm").asString().equals(vm))
                 .map(file ->
                         Stream.of("server", "disk", "sizeMiB", "whole", "newest", "free")
-                                .map(field -> file.path(field).asText())
+                                .map(field -> file.path(field).asString())
                                 .collect(Collectors.joining(" ")))
                 .sorted()
                 .toList();
@@ -393,11 +394,7 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     private static JsonNode parse(String line) {
-        try {
-            return JSON.readTree(line);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return JSON.readTree(line);
     }
 
     private static void run(String... command) {

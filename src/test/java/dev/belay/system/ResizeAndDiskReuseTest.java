@@ -3,14 +3,14 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Resizes a VM, deletes it, and reuses its disk in a new VM. No acknowledged write may be lost. */
 @Tag("disks")
@@ -35,21 +35,21 @@ class ResizeAndDiskReuseTest {
         callApi("POST", VM_PATH + "/stop?kill=true", "");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
+                .until(() -> cluster.vm(VM).path("state").asString().equals("Stopped"));
     }
 
     private List<String> diskCopySizesMiB() {
         return callApi("GET", "/api/v1/disks", "")
                 .path("disks")
                 .valueStream()
-                .filter(file -> file.path("vm").asText().equals(VM))
-                .map(file -> file.path("sizeMiB").asText())
+                .filter(file -> file.path("vm").asString().equals(VM))
+                .map(file -> file.path("sizeMiB").asString())
                 .toList();
     }
 
     private ObjectNode specToRecreateVm() {
         var vm = cluster.vm(VM);
-        var spec = new ObjectMapper().createObjectNode();
+        var spec = Mappers.PLAIN.createObjectNode();
         for (var field : new String[] {"name", "memoryMiB", "kernel", "initrd", "commandLine"}) {
             spec.set(field, vm.path(field));
         }

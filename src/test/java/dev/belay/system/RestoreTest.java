@@ -4,10 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.Checksum;
+import dev.belay.input.Mappers;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Backs up a stopped VM to a mounted directory, and restores the backup. The restored VM must keep
@@ -49,7 +49,7 @@ class RestoreTest {
     private void awaitProtected() {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("web").path("protection").asText())
+                        assertThat(cluster.vm("web").path("protection").asString())
                                 .isEqualTo("PROTECTED"));
     }
 
@@ -162,7 +162,7 @@ class RestoreTest {
                 image.toString(),
                 "1M");
         var checksum = Checksum.of(image, _ -> {});
-        var editedManifest = (ObjectNode) new ObjectMapper().readTree(originalManifest);
+        var editedManifest = (ObjectNode) Mappers.PLAIN.readTree(originalManifest);
         editedManifest
                 .withObjectProperty("files")
                 .putObject("data.qcow2")
@@ -189,7 +189,7 @@ class RestoreTest {
         assertThat(start.status()).as(start.errorText()).isLessThan(300);
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("early").path("explanation").asText())
+                        assertThat(cluster.vm("early").path("explanation").asString())
                                 .contains("not in its chain"));
         cluster.deleteVm("early");
 
@@ -201,13 +201,13 @@ class RestoreTest {
     /** Calls the API directly, because the CLI would detect the damage before the servers do. */
     private void assertServersRejectDamagedBackup(Path backup) throws IOException {
         Files.write(backup.resolve("data.qcow2"), new byte[512], StandardOpenOption.APPEND);
-        var spec = (ObjectNode) new ObjectMapper().readTree(backup.resolve("vm.json").toFile());
+        var spec = (ObjectNode) Mappers.PLAIN.readTree(backup.resolve("vm.json").toFile());
         spec.put("name", "damaged").remove("nics");
         assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec.toString()).status())
                 .isEqualTo(201);
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("damaged").path("explanation").asText())
+                        assertThat(cluster.vm("damaged").path("explanation").asString())
                                 .contains("does not match its checksum"));
         cluster.deleteVm("damaged");
     }

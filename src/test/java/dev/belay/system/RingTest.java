@@ -36,7 +36,8 @@ class RingTest {
 
         for (boolean toMirror : List.of(true, false)) {
             var before = cluster.vm(VM);
-            var pair = List.of(before.path("primary").asText(), before.path("secondary").asText());
+            var pair =
+                    List.of(before.path("primary").asString(), before.path("secondary").asString());
             var target =
                     toMirror
                             ? pair.getLast()
@@ -79,8 +80,8 @@ class RingTest {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = cluster.vm(VM);
-                    assertThat(vm.path("state").asText()).isEqualTo(state);
-                    assertThat(vm.path("protection").asText()).isEqualTo("PROTECTED");
+                    assertThat(vm.path("state").asString()).isEqualTo(state);
+                    assertThat(vm.path("protection").asString()).isEqualTo("PROTECTED");
                     assertThat(vm.path("movingTo").isNull()).isTrue();
                     assertThat(ringInode()).isPositive();
                 });

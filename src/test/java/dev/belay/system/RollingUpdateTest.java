@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -15,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Updates a cluster from the old build (the previous release) to the new build (this source tree),
@@ -63,7 +63,7 @@ class RollingUpdateTest {
         }
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.vm("late").path("protection").asText().equals("PROTECTED"));
+                .until(() -> cluster.vm("late").path("protection").asString().equals("PROTECTED"));
 
         backUpThroughBothBuilds(backupDirectory);
         assertNewJobSettingIsRefused(firstServer, secondServer, backupDirectory);
@@ -215,7 +215,7 @@ class RollingUpdateTest {
         return versions(WITNESS)
                 .path("nodes")
                 .valueStream()
-                .filter(node -> node.path("name").asText().equals(WITNESS))
+                .filter(node -> node.path("name").asString().equals(WITNESS))
                 .map(RollingUpdateTest::describeRelease)
                 .findFirst()
                 .orElseThrow();
@@ -227,13 +227,13 @@ class RollingUpdateTest {
                 .valueStream()
                 .collect(
                         Collectors.toMap(
-                                node -> node.path("name").asText(),
+                                node -> node.path("name").asString(),
                                 RollingUpdateTest::describeRelease));
     }
 
     /** Returns the node's release, followed by the cluster versions that it supports ("speaks"). */
     private static String describeRelease(JsonNode node) {
-        return node.path("release").asText() + " " + node.path("speaks");
+        return node.path("release").asString() + " " + node.path("speaks");
     }
 
     private static Map<String, String> vmStates(String node) {
@@ -242,6 +242,7 @@ class RollingUpdateTest {
                 .valueStream()
                 .collect(
                         Collectors.toMap(
-                                vm -> vm.path("name").asText(), vm -> vm.path("state").asText()));
+                                vm -> vm.path("name").asString(),
+                                vm -> vm.path("state").asString()));
     }
 }

@@ -74,7 +74,7 @@ class ScheduledComparisonTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    assertThat(Instant.parse(vm.status().path("comparedAt").asText()))
+                    assertThat(Instant.parse(vm.status().path("comparedAt").asString()))
                             .as("%s", vm.status())
                             .isAfter(now);
                 });

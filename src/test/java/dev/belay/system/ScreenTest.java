@@ -59,7 +59,7 @@ class ScreenTest {
         assertThat(response.status()).as(response.errorText()).isEqualTo(201);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
+                .until(() -> cluster.vm(VM).path("protection").asString().equals("PROTECTED"));
 
         for (var apiUri : LAB.lab().apiUris()) {
             assertTypingChangesScreen(apiUri);

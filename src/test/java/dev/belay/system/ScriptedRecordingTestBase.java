@@ -2,7 +2,6 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Adds the checks for what {@code record-release.sh} records of every release since 0.3.0:
@@ -89,7 +89,7 @@ abstract class ScriptedRecordingTestBase extends ReleaseUpgradeTestBase {
     void importedVmUnsealsTpmSecret() {
         var tpm =
                 new GuestTpm(
-                        new GuestClient(get("/api/v1/vms/vault").path("address").asText()),
+                        new GuestClient(get("/api/v1/vms/vault").path("address").asString()),
                         List.of("recorded"));
 
         assertEventually(() ->
@@ -109,7 +109,7 @@ abstract class ScriptedRecordingTestBase extends ReleaseUpgradeTestBase {
 
         var incrementalBackup = recording.json("backups-web.json").path(0);
         assertThat(incrementalBackup.hasNonNull("parent")).isTrue();
-        revert("web", incrementalBackup.path("name").asText());
+        revert("web", incrementalBackup.path("name").asString());
         awaitChecksum("web", recording.checksum("web"));
     }
 

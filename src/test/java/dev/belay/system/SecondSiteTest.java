@@ -5,8 +5,6 @@ import static dev.belay.system.TwoSites.awaitReplication;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,6 +16,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Replicates real guests to a second site, and takes them over. */
 @Tag("site")
@@ -191,7 +191,7 @@ class SecondSiteTest {
         awaitReplication(
                 berlin,
                 "shop",
-                view -> view.path("problem").asText().contains("does not have this VM"));
+                view -> view.path("problem").asString().contains("does not have this VM"));
         assertThat(directory.resolve("data.raw")).exists();
     }
 
@@ -202,7 +202,9 @@ class SecondSiteTest {
                 .path("events")
                 .valueStream()
                 .filter(event ->
-                        event.at("/event/type").asText().matches("Replication.*|Spec.*|DiskJob.*"))
+                        event.at("/event/type")
+                                .asString()
+                                .matches("Replication.*|Spec.*|DiskJob.*"))
                 .toList()
                 .getLast();
     }
@@ -230,7 +232,7 @@ class SecondSiteTest {
                 berlin,
                 "web",
                 view ->
-                        view.path("problem").asText().contains("has lost its file")
+                        view.path("problem").asString().contains("has lost its file")
                                 && !view.hasNonNull("pointAt"));
         assertThat(berlin.belay("what-if --site hamburg")).doesNotContain("can be taken over");
         berlin.belay("vm delete web --force");
@@ -259,7 +261,8 @@ class SecondSiteTest {
         hamburg.belay("vm start web --wait");
         long epoch = hamburg.epoch("web");
         assertThat(berlin.tryBelay("site takeover web").output()).contains("br7");
-        assertThat(TwoSites.replication(hamburg, "web").path("role").asText()).isEqualTo("SOURCE");
+        assertThat(TwoSites.replication(hamburg, "web").path("role").asString())
+                .isEqualTo("SOURCE");
         assertThat(hamburg.epoch("web")).isEqualTo(epoch);
 
         hamburg.lab().nodes().forEach(hamburg.lab()::cutPower);
@@ -271,7 +274,7 @@ class SecondSiteTest {
                                                 .get("/api/v1/vms/web")
                                                 .orElseThrow()
                                                 .path("nics")
-                                                .findValuesAsText("bridge"))
+                                                .findValuesAsString("bridge"))
                                 .containsExactly("br0", "br0"));
         berlin.belay("site remove hamburg --force");
         await().atMost(ClusterDriver.TIMEOUT)
@@ -316,7 +319,7 @@ class SecondSiteTest {
                 .until(() ->
                         TwoSites.replication(hamburg, "web")
                                 .path("role")
-                                .asText()
+                                .asString()
                                 .equals("STANDBY"));
         assertThat(hamburg.belay("site takeover web")).contains("has no mirror to be read from");
         hamburg.awaitReachable(guest);

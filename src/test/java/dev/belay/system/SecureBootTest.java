@@ -62,7 +62,7 @@ class SecureBootTest {
         var bootId = vm.guest().bootId();
         LAB.lab().cutPower(target);
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.vm(VM).path("protection").asText().equals("DEGRADED"));
+                .until(() -> cluster.vm(VM).path("protection").asString().equals("DEGRADED"));
         LAB.lab().start(target);
         vm.awaitProtected();
         vm.run(
@@ -77,13 +77,13 @@ class SecureBootTest {
 
         vm.run(DEFINE_NOTE_FUNCTION + "note before-the-backup");
         var backup = vm.backUp(directory);
-        assertThat(backup.path("remark").asText()).doesNotContain("not frozen");
+        assertThat(backup.path("remark").asString()).doesNotContain("not frozen");
         vm.run(DEFINE_NOTE_FUNCTION + "note before-the-power-cut");
         LAB.lab().cutPower(target);
 
         var restoredVm =
                 DebianTestVm.restore(
-                        LAB.lab(), "restored", Path.of(backup.path("folder").asText()));
+                        LAB.lab(), "restored", Path.of(backup.path("folder").asString()));
         assertThat(readVariable(restoredVm)).isEqualTo("before-the-backup");
         assertSecureBootEnabled(restoredVm);
         vm.awaitBoot();

@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.net.URI;
@@ -15,6 +14,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests failover drills. A drill deliberately cuts a server off from the network (stage CUT), and
@@ -32,7 +32,7 @@ class ServerDrillTest {
     @AfterEach
     void removeVms() {
         for (var vm : cluster.lab().get("/api/v1/vms").orElseThrow()) {
-            cluster.deleteVm(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asString());
         }
     }
 
@@ -80,13 +80,13 @@ class ServerDrillTest {
             var result = awaitDrillResult();
 
             assertThat(result.path("asForecast").asBoolean()).as("%s", result).isTrue();
-            assertThat(result.path("stage").asText()).isEqualTo("BACK");
+            assertThat(result.path("stage").asString()).isEqualTo("BACK");
             assertThat(result.path("vms")).hasSize(expectedOutcomes.size());
             for (var vm : result.path("vms")) {
-                assertThat(vm.at("/measured/outcome").asText())
+                assertThat(vm.at("/measured/outcome").asString())
                         .as("%s", vm)
-                        .isEqualTo(expectedOutcomes.get(vm.path("vm").asText()));
-                assertThat(vm.at("/measured/server").asText()).isEqualTo("bravo");
+                        .isEqualTo(expectedOutcomes.get(vm.path("vm").asString()));
+                assertThat(vm.at("/measured/server").asString()).isEqualTo("bravo");
             }
             assertThat(client.awaitMoreReplies()).matches(SteadyClient.Stats::isErrorFree);
         }
@@ -119,11 +119,11 @@ class ServerDrillTest {
                                                     .valueStream()
                                                     .filter(drill ->
                                                             !drill.path("course")
-                                                                            .asText()
+                                                                            .asString()
                                                                             .equals("UNKNOWN")
                                                                     && !Instant.parse(
                                                                                     drill.path("at")
-                                                                                            .asText())
+                                                                                            .asString())
                                                                             .isBefore(
                                                                                     scheduledTime))
                                                     .toList(),
@@ -132,7 +132,7 @@ class ServerDrillTest {
             assertThat(finishedDrills)
                     .singleElement()
                     .satisfies(drill ->
-                            assertThat(drill.path("course").asText())
+                            assertThat(drill.path("course").asString())
                                     .as("%s", drill)
                                     .isEqualTo("AS_FORECAST"));
         } finally {
@@ -148,13 +148,13 @@ class ServerDrillTest {
                         .until(
                                 () -> RawApi.call(witnessApi(), "POST", DRILL_PATH, ""),
                                 response -> response.status() == 202);
-        assertThat(startResponse.body().path("stage").asText()).isEqualTo("CUT");
+        assertThat(startResponse.body().path("stage").asString()).isEqualTo("CUT");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> !cluster.node("alpha").path("reachable").asBoolean());
         cluster.lab().crashNodeProcess("alpha");
 
-        assertThat(awaitDrillResult().path("stage").asText()).isEqualTo("BACK");
+        assertThat(awaitDrillResult().path("stage").asString()).isEqualTo("BACK");
         cluster.lab().awaitReady("alpha", ClusterDriver.TIMEOUT);
     }
 }

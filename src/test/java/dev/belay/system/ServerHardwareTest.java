@@ -130,10 +130,12 @@ class ServerHardwareTest {
                                                 .map(part ->
                                                         "%s %s %s"
                                                                 .formatted(
-                                                                        part.path("kind").asText(),
-                                                                        part.path("name").asText(),
+                                                                        part.path("kind")
+                                                                                .asString(),
+                                                                        part.path("name")
+                                                                                .asString(),
                                                                         part.path("health")
-                                                                                .asText())))
+                                                                                .asString())))
                                 .as("%s", cluster.node(server).path("components"))
                                 .contains(expected));
     }

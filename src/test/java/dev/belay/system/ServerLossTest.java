@@ -36,12 +36,12 @@ class ServerLossTest {
         assertThat(cluster.serverOf("web"))
                 .isEqualTo(cluster.otherServer(originalServer))
                 .as("matches the forecast")
-                .isEqualTo(forecast.path("server").asText());
+                .isEqualTo(forecast.path("server").asString());
         cluster.assertSingleQemu("web");
         assertThat(guest.diskLineCount()).as("lines on the guest's disk").isEqualTo(20);
         var report = cluster.lastFailoverReport("web");
-        assertThat(report.path("from").asText()).isEqualTo(originalServer);
-        assertThat(report.path("to").asText()).isEqualTo(cluster.otherServer(originalServer));
+        assertThat(report.path("from").asString()).isEqualTo(originalServer);
+        assertThat(report.path("to").asString()).isEqualTo(cluster.otherServer(originalServer));
         assertThat(report.path("totalMs").asLong()).isPositive();
         assertThat(cluster.stepDescriptions(report))
                 .anyMatch(step -> step.startsWith("no heartbeats from " + originalServer))
@@ -69,7 +69,9 @@ class ServerLossTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var vm = cluster.vm("web");
-                    assertThat(vm.path("protection").asText()).as("%s", vm).isEqualTo("PROTECTED");
+                    assertThat(vm.path("protection").asString())
+                            .as("%s", vm)
+                            .isEqualTo("PROTECTED");
                 });
         cluster.deleteVm("web");
     }

@@ -4,7 +4,6 @@ import static dev.belay.system.ClusterDriver.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -19,6 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
 
 /** Tests that VMs with shared disks pause without a lease, and still fail over without delay. */
 @Tag("failover")
@@ -125,7 +125,7 @@ class SharedDiskPauseTest {
                                 () ->
                                         protectedVms(server).stream()
                                                 .filter(vm ->
-                                                        vm.path("name").asText().equals(PLAIN))
+                                                        vm.path("name").asString().equals(PLAIN))
                                                 .toList(),
                                 vms -> !vms.isEmpty());
         assertThat(firstProtected.getFirst().path("epoch").asLong()).isGreaterThan(killedEpoch);
@@ -150,7 +150,7 @@ class SharedDiskPauseTest {
         return RawApi.call(lab.apiUri(node), "GET", "/api/v1/vms", "")
                 .body()
                 .valueStream()
-                .filter(vm -> vm.path("protection").asText().equals("PROTECTED"))
+                .filter(vm -> vm.path("protection").asString().equals("PROTECTED"))
                 .toList();
     }
 }

@@ -37,7 +37,7 @@ class SharedFileBackupTest {
     }
 
     private String diskPath(String vm) {
-        return cluster.vm(vm).at("/disks/0/path").asText();
+        return cluster.vm(vm).at("/disks/0/path").asString();
     }
 
     @Test
@@ -100,7 +100,7 @@ class SharedFileBackupTest {
                     "vm restore %s --replace --storage mirrored --wait".formatted(incremental));
         }
         cluster.awaitReachable(guest);
-        assertThat(cluster.vm("mixed").at("/disks/0/kind").asText()).isEqualTo("MIRRORED");
+        assertThat(cluster.vm("mixed").at("/disks/0/kind").asString()).isEqualTo("MIRRORED");
         assertThat(guest.diskLineCount()).isEqualTo(latest);
     }
 

@@ -127,14 +127,14 @@ class SiteKillsTest {
                     awaitReplication(
                                     target,
                                     VM,
-                                    view -> !view.path("role").asText().equals("TAKING_OVER"))
+                                    view -> !view.path("role").asString().equals("TAKING_OVER"))
                             .path("role")
-                            .asText();
+                            .asString();
             System.out.printf(
                     "kill %d, of %s at %s: %s%n",
                     kill, node, victim.name(), TwoSites.replication(target, VM));
             owner = role.equals("SOURCE") ? target : owner;
-            awaitReplication(owner, VM, view -> view.path("role").asText().equals("SOURCE"));
+            awaitReplication(owner, VM, view -> view.path("role").asString().equals("SOURCE"));
             owner.awaitRunning(VM);
             owner.awaitReachable(vm.guest());
             assertThat(vm.guest().diskLineCount()).isEqualTo(lines);

@@ -108,10 +108,10 @@ class SlowEvacuationTest {
     private void awaitState(String server, String state) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.node(server).path("state").asText()).isEqualTo(state));
+                        assertThat(cluster.node(server).path("state").asString()).isEqualTo(state));
     }
 
     private String maintenanceStart(String server) {
-        return cluster.node(server).at("/maintenance/since").asText();
+        return cluster.node(server).at("/maintenance/since").asString();
     }
 }

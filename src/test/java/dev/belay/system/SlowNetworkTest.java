@@ -40,7 +40,7 @@ class SlowNetworkTest {
         lab.repairAll();
         lab.awaitReady(ClusterDriver.TIMEOUT);
         for (var vm : lab.get("/api/v1/vms").orElseThrow()) {
-            cluster.deleteVm(vm.path("name").asText());
+            cluster.deleteVm(vm.path("name").asString());
         }
     }
 
@@ -88,7 +88,7 @@ class SlowNetworkTest {
         createVm("damaged", image, "alpha");
         polling.until(() -> isProtected("damaged"));
         var mirror =
-                lab.disksDirectory(cluster.vm("damaged").path("secondary").asText())
+                lab.disksDirectory(cluster.vm("damaged").path("secondary").asString())
                         .resolve("legs/damaged/root.raw");
         Files.write(
                 mirror,
@@ -146,7 +146,7 @@ class SlowNetworkTest {
 
     private boolean isProtected(String vm) {
         return lab.get("/api/v1/vms/" + vm)
-                .filter(view -> view.path("protection").asText().equals("PROTECTED"))
+                .filter(view -> view.path("protection").asString().equals("PROTECTED"))
                 .isPresent();
     }
 
@@ -154,7 +154,7 @@ class SlowNetworkTest {
     private List<String> pairFailures() {
         return lab.get("/api/v1/events?from=1&max=1000").orElseThrow().findValues("event").stream()
                 .filter(event ->
-                        switch (event.path("type").asText()) {
+                        switch (event.path("type").asString()) {
                             case "PairEnded", "MirrorEnded", "PairLost" -> true;
                             // A successful migration also ends with this event.
                             case "SoloGranted" -> !event.toString().contains("mover");
@@ -167,6 +167,6 @@ class SlowNetworkTest {
     private List<String> concernIdsOn(String node) {
         return RawApi.call(lab.apiUri(node), "GET", "/api/v1/concerns", "")
                 .body()
-                .findValuesAsText("id");
+                .findValuesAsString("id");
     }
 }

@@ -91,7 +91,7 @@ class SlowPeerTest {
                 .ignoreExceptions()
                 .untilAsserted(() ->
                         VMS.forEach(vm ->
-                                assertThat(cluster.vm(vm).path(field).asText())
+                                assertThat(cluster.vm(vm).path(field).asString())
                                         .containsPattern(pattern)));
     }
 }

@@ -4,9 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -21,6 +19,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests snapshots, incremental backups and disk growth, with a real guest at each protection level.
@@ -45,7 +45,7 @@ class SnapshotTest {
         lab.awaitReady(ClusterDriver.TIMEOUT);
         lab.get("/api/v1/vms")
                 .orElseThrow()
-                .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
+                .forEach(vm -> cluster.deleteVm(vm.path("name").asString()));
     }
 
     /** The protection level also serves as the VM's name. */
@@ -217,12 +217,12 @@ class SnapshotTest {
         assertThatThrownBy(() -> runBelay("vm revert undo pre")).hasMessageContaining("(extra)");
         assertThat(runBelay("vm revert undo pre --yes")).contains("detached: extra");
         assertThat(callApi("GET", "/disks").path("disks"))
-                .filteredOn(file -> file.path("vm").asText().equals("undo"))
+                .filteredOn(file -> file.path("vm").asString().equals("undo"))
                 .isNotEmpty()
                 .noneMatch(file -> file.path("free").asBoolean());
         assertThat(addExtraDisk()).contains("'extra' is a new disk");
 
-        var snapshotServer = snapshotServers.path(0).asText();
+        var snapshotServer = snapshotServers.path(0).asString();
         lab.cutPower(snapshotServer);
         assertThat(runBelay("vm snapshots undo")).contains("pre", "unavailable", snapshotServer);
         assertThat(callApi("POST", "/vms/undo/snapshots?as=pre").toString())
@@ -279,7 +279,7 @@ class SnapshotTest {
         var guest = cluster.createVm(name, TestVm.Disk.MIRRORED);
         runBelay("vm stop %s --wait", name);
         var spec = (ObjectNode) cluster.vm(name);
-        spec.put("commandLine", spec.path("commandLine").asText() + " belay.shell=" + SHELL_PORT);
+        spec.put("commandLine", spec.path("commandLine").asString() + " belay.shell=" + SHELL_PORT);
         assertThat(RawApi.call(lab, "PUT", "/api/v1/vms/" + name, spec.toString()).status())
                 .isEqualTo(202);
         runBelay("vm start %s", name);
@@ -295,7 +295,7 @@ class SnapshotTest {
                         .filter(line -> line.startsWith("{"))
                         .findFirst()
                         .orElseThrow();
-        return Path.of(new ObjectMapper().readTree(json).path("folder").asText());
+        return Path.of(Mappers.PLAIN.readTree(json).path("folder").asString());
     }
 
     private Path diskCopy(String server, String vm) {

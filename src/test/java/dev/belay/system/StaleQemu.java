@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import java.io.IOException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The QEMU process that a failover leaves behind on a paused server. The test resumes QEMU, but not
@@ -46,16 +46,12 @@ record StaleQemu(Lab lab, String vm, String server) {
      */
     private long tapPacketCount() {
         var links = run("ip -n " + lab.namespace(server) + " -s -j link show type tun");
-        try {
-            return new ObjectMapper()
-                    .readTree(links)
-                    .valueStream()
-                    .map(tap -> tap.path("stats64"))
-                    .mapToLong(stats -> Math.min(packets(stats, "rx"), packets(stats, "tx")))
-                    .sum();
-        } catch (IOException e) {
-            throw new AssertionError("unexpected output of ip: " + links, e);
-        }
+        return Mappers.PLAIN
+                .readTree(links)
+                .valueStream()
+                .map(tap -> tap.path("stats64"))
+                .mapToLong(stats -> Math.min(packets(stats, "rx"), packets(stats, "tx")))
+                .sum();
     }
 
     private static long packets(JsonNode stats, String direction) {

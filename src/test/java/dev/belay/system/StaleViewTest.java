@@ -42,7 +42,7 @@ class StaleViewTest {
         vm.awaitMirrored();
         var page = lab.get("/api/v1/events?name=web&max=1000&from=" + before).orElseThrow();
         assertThat(page.path("events"))
-                .map(event -> event.at("/event/type").asText())
+                .map(event -> event.at("/event/type").asString())
                 .isSubsetOf("CopyChecked", "VmSettled");
     }
 }

@@ -125,8 +125,11 @@ class ThirdServerTest {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = lockstepVm.vmJson();
-                    assertThat(vm.path("state").asText()).isEqualTo("Lockstep");
-                    assertThat(List.of(vm.path("primary").asText(), vm.path("secondary").asText()))
+                    assertThat(vm.path("state").asString()).isEqualTo("Lockstep");
+                    assertThat(
+                                    List.of(
+                                            vm.path("primary").asString(),
+                                            vm.path("secondary").asString()))
                             .containsExactlyInAnyOrder(servers);
                 });
     }

@@ -59,7 +59,7 @@ class TunnelTest {
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.vm("web").path("protection").asText())
+                        assertThat(cluster.vm("web").path("protection").asString())
                                 .isEqualTo("PROTECTED"));
         eavesdropper.assertNoPlaintext();
         cluster.deleteVm("web");
@@ -169,8 +169,8 @@ class TunnelTest {
                 .orElseThrow()
                 .path("nodes")
                 .valueStream()
-                .filter(entry -> entry.path("name").asText().equals(node))
-                .map(entry -> entry.path("key").asText())
+                .filter(entry -> entry.path("name").asString().equals(node))
+                .map(entry -> entry.path("key").asString())
                 .findFirst()
                 .orElseThrow();
     }

@@ -2,8 +2,6 @@ package dev.belay.system;
 
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.SiteLink;
@@ -15,6 +13,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.function.Predicate;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * Two labs with 50 ms between them. Hamburg has two servers and a witness, and Berlin one server.
@@ -55,7 +55,7 @@ record TwoSites(ClusterDriver hamburg, ClusterDriver berlin) implements AutoClos
                 .get("/api/v1/replications")
                 .orElseThrow()
                 .valueStream()
-                .filter(each -> each.path("name").asText().equals(vm))
+                .filter(each -> each.path("name").asString().equals(vm))
                 .findFirst()
                 .orElse(MissingNode.getInstance());
     }
@@ -74,9 +74,9 @@ record TwoSites(ClusterDriver hamburg, ClusterDriver berlin) implements AutoClos
                 site,
                 vm,
                 view ->
-                        view.path("role").asText().equals("STANDBY")
+                        view.path("role").asString().equals("STANDBY")
                                 && view.hasNonNull("pointAt")
-                                && Instant.parse(view.path("pointAt").asText()).isAfter(now));
+                                && Instant.parse(view.path("pointAt").asString()).isAfter(now));
     }
 
     /** Returns the directory of Berlin's only standby. */

@@ -55,7 +55,7 @@ class UefiTest {
 
         assertThat(callApi("POST", VM_PATH + "/protect?level=system", "").status()).isEqualTo(202);
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.vm("modern").path("state").asText().equals("Lockstep"));
+                .until(() -> cluster.vm("modern").path("state").asString().equals("Lockstep"));
         assertThat(callApi("DELETE", DRIVE_PATH, "").errorText()).contains("in lockstep");
 
         // The secondary's console log begins when lockstep starts, so it lacks the earlier ISO

@@ -22,8 +22,8 @@ class UnhealthyServerMigrationTest {
         return cluster.node(server)
                 .path("components")
                 .valueStream()
-                .filter(component -> component.path("kind").asText().equals("UPLINK"))
-                .map(component -> component.path("health").asText())
+                .filter(component -> component.path("kind").asString().equals("UPLINK"))
+                .map(component -> component.path("health").asString())
                 .findFirst()
                 .orElse("");
     }
@@ -56,7 +56,7 @@ class UnhealthyServerMigrationTest {
                     .startsWith(replies.size() + " ");
         }
         assertThat(guest.bootId()).as("never rebooted").isEqualTo(bootId);
-        assertThat(cluster.lastFailoverReport(VM_NAME).path("cause").asText())
+        assertThat(cluster.lastFailoverReport(VM_NAME).path("cause").asString())
                 .contains("br0 has failed", "up0 has no carrier");
 
         cluster.lab().repair(unhealthyServer, ComponentFault.Component.UPLINK);

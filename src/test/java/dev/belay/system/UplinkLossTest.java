@@ -3,8 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
@@ -18,6 +17,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Disconnects a server's uplink (its NIC on the client network) while a client uses a VM on that
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("network")
 class UplinkLossTest {
     private static final String VM_NAME = "cabled";
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** Allows for delays on a busy machine. */
     private static final Duration MAX_STALL = Duration.ofSeconds(10);
@@ -114,7 +115,13 @@ class UplinkLossTest {
         var peerIndex = listLinks(server, "dev", "up0").path(0).path("link_index").asInt();
         for (var link : runForJson("ip", "-j", "link")) {
             if (link.path("ifindex").asInt() == peerIndex) {
-                run("ip", "link", "set", "dev", link.path("ifname").asText(), isUp ? "up" : "down");
+                run(
+                        "ip",
+                        "link",
+                        "set",
+                        "dev",
+                        link.path("ifname").asString(),
+                        isUp ? "up" : "down");
             }
         }
     }
@@ -135,11 +142,7 @@ class UplinkLossTest {
 
     private static JsonNode runForJson(String... command) {
         var text = run(command);
-        try {
-            return JSON.readTree(text.isBlank() ? "[]" : text);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return JSON.readTree(text.isBlank() ? "[]" : text);
     }
 
     private static String run(String... command) {

@@ -3,8 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests the virtual devices that Windows needs. It uses the Linux test guest, because Windows
@@ -43,7 +43,7 @@ class WindowsHardwareTest {
         createVm();
         var originalVm = cluster.vm(VM);
         assertThat(guest.runShell("cat /sys/class/dmi/id/product_uuid"))
-                .isEqualTo(originalVm.path("uuid").asText());
+                .isEqualTo(originalVm.path("uuid").asString());
         assertThat(guest.runShell("grep -m1 flags /proc/cpuinfo"))
                 .contains("sse4_2", "popcnt", "avx2");
         assertThat(guest.runShell("cat /sys/bus/virtio/devices/*/device")).contains("0x0004");
@@ -52,7 +52,7 @@ class WindowsHardwareTest {
                                 - Instant.now().getEpochSecond())
                 .as("the hardware clock's offset in Asia/Tokyo")
                 .isBetween(9 * 3600L - 600, 9 * 3600L + 600);
-        assertThat(generationIdInQemu()).isEqualTo(originalVm.path("generationId").asText());
+        assertThat(generationIdInQemu()).isEqualTo(originalVm.path("generationId").asString());
 
         for (var level : List.of("restart", "component", "system")) {
             runVmCommand("protect win --wait --level " + level);
@@ -74,7 +74,7 @@ class WindowsHardwareTest {
         runVmCommand("move win --wait " + cluster.otherServer(cluster.serverOf(VM)));
         tpm().assertSecretsReadable();
         awaitProtected();
-        assertThat(generationIdInQemu()).isEqualTo(originalVm.path("generationId").asText());
+        assertThat(generationIdInQemu()).isEqualTo(originalVm.path("generationId").asString());
 
         var backupOutput = runVmCommand("backup win --to " + backupRoot);
         assertThat(backupOutput).contains("VssOption");
@@ -91,8 +91,8 @@ class WindowsHardwareTest {
         var restoredVm = cluster.vm(VM);
         assertThat(restoredVm.path("uuid")).isEqualTo(originalVm.path("uuid"));
         assertThat(generationIdInQemu())
-                .isEqualTo(restoredVm.path("generationId").asText())
-                .isNotEqualTo(originalVm.path("generationId").asText());
+                .isEqualTo(restoredVm.path("generationId").asString())
+                .isNotEqualTo(originalVm.path("generationId").asString());
 
         // Without its TPM emulator, a VM can neither migrate nor unseal secrets. Belay must
         // therefore restart the VM if the emulator crashes.
@@ -112,13 +112,12 @@ class WindowsHardwareTest {
                                         cluster.node(name).toString().contains("x86-64-v")));
         var spec =
                 (ObjectNode)
-                        new ObjectMapper()
-                                .readTree(
-                                        """
-                                        {"name": "win", "memoryMiB": 128, "system": "windows", "tpm": true, "guestAgent": true,
-                                         "timeZone": "Asia/Tokyo", "nics": [{"bridge": "br0"}],
-                                         "disks": [{"name": "data", "kind": "mirrored", "sizeMiB": 64}]}\
-                                        """);
+                        Mappers.PLAIN.readTree(
+                                """
+                                {"name": "win", "memoryMiB": 128, "system": "windows", "tpm": true, "guestAgent": true,
+                                 "timeZone": "Asia/Tokyo", "nics": [{"bridge": "br0"}],
+                                 "disks": [{"name": "data", "kind": "mirrored", "sizeMiB": 64}]}\
+                                """);
         spec.put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
                 .put("initrd", System.getenv("BELAY_GUEST_INITRD"));
         var commandLine = TestVm.KERNEL_OPTIONS + " belay.shell=10 belay.ip=%s/24";

@@ -2,7 +2,6 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.Main;
 import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.Singletons;
@@ -45,6 +44,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Compares the wire names with a golden list. These are the names that other nodes, stored data or

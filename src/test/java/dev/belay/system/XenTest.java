@@ -3,7 +3,6 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabOptions;
 import dev.belay.os.Tool;
 import java.io.IOException;
@@ -23,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests failover in a cluster of two emulated Xen hosts and a witness. The shared storage has no
@@ -86,12 +86,12 @@ class XenTest {
                                 .allMatch(server ->
                                         getJson(server, "servers/" + server)
                                                 .path("state")
-                                                .asText()
+                                                .asString()
                                                 .equals("up")));
         Script.run("../../belay", "vm", "adopt", "web", "--api", "http://10.97.0.2:7350");
         Script.run("../../belay", "vm", "start", "web", "--api", "http://10.97.0.1:7350");
         awaitVmField("protection", "PROTECTED");
-        var firstServer = getJson("witness", "vms/web").path("primary").asText();
+        var firstServer = getJson("witness", "vms/web").path("primary").asString();
         var secondServer = SERVERS.get(1 - SERVERS.indexOf(firstServer));
         var bootId = awaitBootId();
         assertThat(guest.appendLineToDisk("first")).contains(1L);
@@ -126,7 +126,7 @@ class XenTest {
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = getJson("witness", "vms/web");
-                    assertThat(vm.path(field).asText()).as("%s", vm).isEqualTo(value);
+                    assertThat(vm.path(field).asString()).as("%s", vm).isEqualTo(value);
                 });
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.history.LogKeeper;
 import dev.belay.http.Json;
 import dev.belay.lab.Lab;
@@ -13,7 +12,6 @@ import dev.belay.os.Tool;
 import dev.belay.persistence.raft.OfflineJournal;
 import dev.belay.persistence.raft.history.TrimPolicy;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -28,6 +26,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay bench age}. */
 @Command(
@@ -193,8 +192,6 @@ final class AgeBench implements Callable<Integer> {
                 next = body.has("next") ? path + "&from=" + body.path("next").asLong() : path;
                 var _ = Await.sleepMillis(body.has("next") ? 0 : 100);
             }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         throw new LabException("no complete answer to " + path);
     }

@@ -137,7 +137,7 @@ final class BackupProofBench {
                         lab.get("/api/v1/vms/" + VM)
                                 .orElseThrow()
                                 .path("protection")
-                                .asText()
+                                .asString()
                                 .equals("PROTECTED"))) {
             throw new LabException("the VM did not become protected");
         }

@@ -1,7 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.LabException;
 import dev.belay.model.spec.KernelBoot;
 import dev.belay.os.Await;
@@ -19,6 +17,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Runs one guest in COLO, QEMU's lockstep mode, without Belay and with default settings. The
@@ -256,7 +256,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     CheckpointTotals checkpointTotals() {
         if (!executeQmp(primary, "query-migrate", QmpClient.arguments())
                         .path("status")
-                        .asText()
+                        .asString()
                         .equals("colo")
                 || !qemus.getLast().isAlive()) {
             throw new LabException("bare QEMU is not in lockstep");
@@ -299,7 +299,7 @@ final class BareColo implements AutoCloseable, QmpListener {
                                     qemu,
                                     "human-monitor-command",
                                     QmpClient.arguments().put("command-line", line))
-                            .asText();
+                            .asString();
             if (!error.isBlank()) {
                 throw new LabException(line + ": " + error);
             }

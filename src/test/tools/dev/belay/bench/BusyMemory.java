@@ -102,7 +102,7 @@ record BusyMemory(
                 measureCopy(
                         "migration", testbed.guestAddress(), sentBytes, () -> migrate(testbed)));
         var forecast = testbed.lab().get(VM_PATH + "/lockstep-forecast").orElseThrow();
-        progress.report(forecast.path("summary").asText());
+        progress.report(forecast.path("summary").asString());
         metrics.addAll(
                 measureCopy(
                         "entry into lockstep",

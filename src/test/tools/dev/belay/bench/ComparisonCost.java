@@ -1,6 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.os.TimeMark;
@@ -11,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A guest's disk speed in one workload, without and during a scheduled comparison of its disk
@@ -159,7 +159,7 @@ record ComparisonCost(
     private static boolean isInPhase(JsonNode vm, boolean isComparing) {
         var comparing = vm.at("/diskCopies/comparing");
         return vm.path("current").asBoolean()
-                && vm.path("protection").asText().equals("PROTECTED")
+                && vm.path("protection").asString().equals("PROTECTED")
                 && comparing.isBoolean()
                 && comparing.asBoolean() == isComparing;
     }

@@ -78,7 +78,7 @@ final class ComponentFailureBenchmark {
                     var server =
                             scenario.onPrimary
                                     ? testbed.primaryServer()
-                                    : testbed.vmJson().path("secondary").asText();
+                                    : testbed.vmJson().path("secondary").asString();
                     client.resetLongestWait();
                     writer.resetMaxLatency();
                     testbed.lab().injectFault(server, scenario.fault);
@@ -176,7 +176,7 @@ final class ComponentFailureBenchmark {
 
     private static boolean hasLeftServer(LockstepTestbed testbed, String server) {
         var vm = testbed.vmJson();
-        return !vm.path("primary").asText().equals(server)
-                && !vm.path("secondary").asText().equals(server);
+        return !vm.path("primary").asString().equals(server)
+                && !vm.path("secondary").asString().equals(server);
     }
 }

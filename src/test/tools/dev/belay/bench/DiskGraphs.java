@@ -1,7 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
@@ -49,6 +47,8 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Builds the disk configurations (QEMU block graphs) that the disk benchmark compares. Storage
@@ -229,7 +229,7 @@ final class DiskGraphs implements AutoCloseable {
         var ring =
                 QmpClient.arguments()
                         .put("driver", "raw")
-                        .<ObjectNode>set("file", RingExports.clientNode("ring", ringSocket));
+                        .set("file", RingExports.clientNode("ring", ringSocket));
         argumentsByLabel.put(
                 "mirrored", toImageArgument(quorumOf(ring, blockNode(remoteDaemon, DISK))));
         argumentsByLabel.put(NBD_LABEL, mirroredImageArgument());

@@ -30,7 +30,7 @@ final class EvacuationBenchmark {
             for (int run = 1; run <= plan.runs(); run++) {
                 LockstepTestbed.await(
                         "the VM to be protected",
-                        () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
+                        () -> testbed.vmJson().path("protection").asString().equals("PROTECTED"));
                 var server = testbed.primaryServer();
                 client.resetLongestWait();
                 var startNanos = System.nanoTime();

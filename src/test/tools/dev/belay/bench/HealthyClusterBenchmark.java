@@ -164,7 +164,7 @@ final class HealthyClusterBenchmark {
                 return count;
             }
             for (var event : page.path("events")) {
-                var type = event.path("event").path("type").asText();
+                var type = event.path("event").path("type").asString();
                 count += type.equals(eventType) ? 1 : 0;
             }
             nextOffset = page.path("next").asLong();

@@ -1,6 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
@@ -8,6 +7,7 @@ import dev.belay.os.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Predicate;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Creates and monitors VMs for the mirroring benchmarks. Each VM has one mirrored disk and no
@@ -34,7 +34,10 @@ record IdleVms(Lab lab) {
     }
 
     void awaitProtected(int vmCount) {
-        awaitVms(vmCount, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
+        awaitVms(
+                vmCount,
+                "be protected",
+                vm -> vm.path("protection").asString().equals("PROTECTED"));
     }
 
     void awaitUnmirroredOn(String server, int vmCount) {
@@ -42,8 +45,8 @@ record IdleVms(Lab lab) {
                 vmCount,
                 "run alone on " + server,
                 vm ->
-                        vm.path("state").asText().equals("Running")
-                                && vm.path("primary").asText().equals(server)
+                        vm.path("state").asString().equals("Running")
+                                && vm.path("primary").asString().equals(server)
                                 && vm.path("secondary").isNull());
     }
 

@@ -79,7 +79,7 @@ public final class LabAging {
                 lab.get("/api/v1/health/ready")
                         .orElseThrow()
                         .path("journalLeader")
-                        .asText(lab.nodes().getFirst());
+                        .asString(lab.nodes().getFirst());
         lab.nodes().forEach(stop);
         var source =
                 Files.move(

@@ -90,7 +90,7 @@ final class LeakBench implements Callable<Integer> {
             if (round % 6 == 5) {
                 System.err.printf(
                         "minute %.0f of %d: %s, %d replies in the last sample%n",
-                        minute, minutes, testbed.vmJson().path("state").asText(), replies.size());
+                        minute, minutes, testbed.vmJson().path("state").asString(), replies.size());
             }
             if (minute > minutes / 3.0) {
                 for (var node : testbed.lab().nodes()) {

@@ -161,7 +161,7 @@ final class LinkBench implements Callable<Integer> {
                 () ->
                         !lab.get("/api/v1/cluster/links")
                                 .orElseThrow()
-                                .findValuesAsText("state")
+                                .findValuesAsString("state")
                                 .contains("DOWN"))) {
             throw new LabException("a repaired link stays down");
         }
@@ -174,7 +174,7 @@ final class LinkBench implements Callable<Integer> {
                         .valueStream()
                         .map(vm ->
                                 Stream.of("name", "state", "epoch", "secondary")
-                                        .map(field -> vm.path(field).asText())
+                                        .map(field -> vm.path(field).asString())
                                         .collect(joining(" ")));
         return Stream.concat(vms, Stream.of("term " + lab.raftTerm("witness"))).toList();
     }
@@ -198,7 +198,7 @@ final class LinkBench implements Callable<Integer> {
                         lab.get("/api/v1/health/ready")
                                 .orElseThrow()
                                 .path("journalLeader")
-                                .asText()
+                                .asString()
                                 .equals("witness"))) {
             throw new IllegalStateException("the witness did not become the Raft leader");
         }

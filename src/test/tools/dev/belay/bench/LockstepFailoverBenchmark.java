@@ -1,6 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.SteadyClient;
@@ -13,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalDouble;
 import java.util.function.Function;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Measures the interruption that clients see when a lockstep VM fails over. If a run fails, the
@@ -268,9 +268,9 @@ final class LockstepFailoverBenchmark {
                 "the failover report",
                 () ->
                         testbed.vmJson().path("failovers").asInt() > failoversBefore
-                                && testbed.latestFailoverReport().path("to").isTextual());
+                                && testbed.latestFailoverReport().path("to").isString());
         var report = testbed.latestFailoverReport();
-        var servingSince = readServingStart(testbed.lab(), report.path("to").asText(), faultTime);
+        var servingSince = readServingStart(testbed.lab(), report.path("to").asString(), faultTime);
         client.resetLongestWait();
         var resyncStart = servingSince;
         if (fault.affectsWholeServer()) {
@@ -278,7 +278,7 @@ final class LockstepFailoverBenchmark {
             testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
             resyncStart = Instant.now();
         }
-        testbed.awaitLockstepOn(report.path("to").asText());
+        testbed.awaitLockstepOn(report.path("to").asString());
         var resyncMillis = millisBetween(resyncStart, Instant.now());
         var statistics = client.awaitMoreReplies();
         if (!statistics.isErrorFree()) {
@@ -342,8 +342,8 @@ final class LockstepFailoverBenchmark {
                             "    %+6d ms  %-8s %s%s"
                                     .formatted(
                                             Duration.between(faultTime, timeOf(step)).toMillis(),
-                                            step.path("where").asText(),
-                                            step.path("what").asText(),
+                                            step.path("where").asString(),
+                                            step.path("what").asString(),
                                             step.path("tookMs").isNumber()
                                                     ? " (" + step.path("tookMs") + " ms)"
                                                     : ""));
@@ -351,7 +351,7 @@ final class LockstepFailoverBenchmark {
     }
 
     private static Instant timeOf(JsonNode step) {
-        return Instant.parse(step.path("at").asText());
+        return Instant.parse(step.path("at").asString());
     }
 
     private static OptionalDouble decisionMillis(JsonNode report) {
@@ -363,7 +363,7 @@ final class LockstepFailoverBenchmark {
 
     private static JsonNode findStep(JsonNode report, String prefix) {
         for (var step : report.path("steps")) {
-            if (step.path("what").asText().startsWith(prefix)) {
+            if (step.path("what").asString().startsWith(prefix)) {
                 return step;
             }
         }

@@ -1,6 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
@@ -8,6 +7,7 @@ import dev.belay.lab.TestVm;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A benchmark cluster on this machine, with two servers, a witness and one VM that can run in
@@ -82,7 +82,7 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     String primaryServer() {
-        return vmJson().path("primary").asText();
+        return vmJson().path("primary").asString();
     }
 
     /**
@@ -108,8 +108,8 @@ final class LockstepTestbed implements AutoCloseable {
     private boolean isMirrored() {
         var vm = vmJson();
         return vm.path("current").asBoolean()
-                && vm.path("state").asText().equals("Running")
-                && vm.path("secondary").isTextual();
+                && vm.path("state").asString().equals("Running")
+                && vm.path("secondary").isString();
     }
 
     void awaitMirror() {
@@ -117,7 +117,7 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     boolean isInLockstep() {
-        return vmJson().path("state").asText().equals("Lockstep");
+        return vmJson().path("state").asString().equals("Lockstep");
     }
 
     void awaitLockstep() {
@@ -133,8 +133,8 @@ final class LockstepTestbed implements AutoCloseable {
                 "lockstep with the primary on " + server,
                 () -> {
                     var vm = vmJson();
-                    return vm.path("state").asText().equals("Lockstep")
-                            && vm.path("primary").asText().equals(server);
+                    return vm.path("state").asString().equals("Lockstep")
+                            && vm.path("primary").asString().equals(server);
                 });
     }
 
@@ -143,7 +143,7 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     private String raftLeader() {
-        return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
+        return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asString();
     }
 
     /**
@@ -191,7 +191,7 @@ final class LockstepTestbed implements AutoCloseable {
     void restartGuest() {
         leaveLockstep();
         lab.post(VM_PATH + "/stop?kill=true");
-        await("the VM to stop", () -> vmJson().path("state").asText().equals("Stopped"));
+        await("the VM to stop", () -> vmJson().path("state").asString().equals("Stopped"));
         lab.post(VM_PATH + "/start");
         lab.awaitGuest(guestAddress, TIMEOUT);
     }
@@ -204,7 +204,7 @@ final class LockstepTestbed implements AutoCloseable {
                 "the VM to be set to level " + level,
                 () -> {
                     lab.post(VM_PATH + "/protect?level=" + level);
-                    return vmJson().path("level").asText().equalsIgnoreCase(level);
+                    return vmJson().path("level").asString().equalsIgnoreCase(level);
                 });
     }
 

@@ -1,12 +1,12 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
 import dev.belay.input.Mappers;
 import java.util.List;
 import java.util.Locale;
 import java.util.OptionalDouble;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.SerializationFeature;
 
 /** Formats benchmark metrics as a table or as JSON. */
 final class MetricFormatter {
@@ -93,7 +93,7 @@ final class MetricFormatter {
         }
         try {
             return JSON.writeValueAsString(entries);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new IllegalStateException(e);
         }
     }

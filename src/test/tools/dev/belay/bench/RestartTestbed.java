@@ -1,6 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
@@ -11,6 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A benchmark cluster on this machine, by default with two servers, a witness and one VM. The VM
@@ -95,7 +95,7 @@ final class RestartTestbed implements AutoCloseable {
         await(
                 "the VM to run",
                 () ->
-                        vmJson().filter(vm -> vm.path("state").asText().equals("Running"))
+                        vmJson().filter(vm -> vm.path("state").asString().equals("Running"))
                                         .isPresent()
                                 && lab.qemuProcesses(VM_NAME).size() == 1);
     }
@@ -130,7 +130,7 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     String raftLeader() {
-        return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
+        return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asString();
     }
 
     /**

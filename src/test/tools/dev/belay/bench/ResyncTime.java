@@ -1,7 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
@@ -21,6 +19,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.BiConsumer;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Measures how long it takes to bring a VM's disk mirror up to date after one of its two servers
@@ -117,15 +117,15 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                 throw new LabException("the guest could not write to its disk");
             }
         }
-        var server = testbed.vmJson().path(role).asText();
+        var server = testbed.vmJson().path(role).asString();
         testbed.lab().cutPower(server);
         LockstepTestbed.await(
                 "the VM to run without a mirror",
                 () -> {
                     var vm = testbed.vmJson();
-                    return vm.path("state").asText().equals("Running")
+                    return vm.path("state").asString().equals("Running")
                             && vm.path("secondary").isNull()
-                            && !vm.path("primary").asText().equals(server);
+                            && !vm.path("primary").asString().equals(server);
                 });
         testbed.lab().awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
         long poweredOnNanos = System.nanoTime();
@@ -134,7 +134,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                 "the resync to begin",
                 () ->
                         freshVmStatus(testbed)
-                                .filter(vm -> vm.path("secondary").isTextual())
+                                .filter(vm -> vm.path("secondary").isString())
                                 .isPresent());
         long syncStartNanos = System.nanoTime();
         awaitProtected(testbed);
@@ -160,7 +160,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
                 100,
                 () ->
                         freshVmStatus(testbed)
-                                .filter(vm -> vm.path("protection").asText().equals("PROTECTED"))
+                                .filter(vm -> vm.path("protection").asString().equals("PROTECTED"))
                                 .isPresent())) {
             throw new LabException(
                     "the VM was not protected within %d minutes".formatted(TIMEOUT.toMinutes()));

@@ -1,7 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.decision.Replication;
 import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
@@ -24,6 +22,8 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /** The command {@code belay bench site}, which measures replication to a second site. */
 @Command(
@@ -119,7 +119,7 @@ final class SiteBench implements Callable<Integer> {
                         lab.get("/api/v1/vms/" + vm)
                                 .orElseThrow()
                                 .path("protection")
-                                .asText()
+                                .asString()
                                 .equals("PROTECTED"));
     }
 
@@ -143,14 +143,14 @@ final class SiteBench implements Callable<Integer> {
         return lab.get("/api/v1/replications")
                 .orElseThrow()
                 .valueStream()
-                .filter(each -> each.path("name").asText().equals(vm))
+                .filter(each -> each.path("name").asString().equals(vm))
                 .findFirst()
                 .orElse(MissingNode.getInstance());
     }
 
     /** Runs one transfer, and returns the standby after it. */
     private static JsonNode transfer(Sites sites, String vm) {
-        var before = view(sites.standby(), vm).path("pointAt").asText("");
+        var before = view(sites.standby(), vm).path("pointAt").asString("");
         replicate(sites, vm, Replication.MIN_INTERVAL_SECONDS);
         var seen = new AtomicReference<JsonNode>(MissingNode.getInstance());
         await(
@@ -158,7 +158,7 @@ final class SiteBench implements Callable<Integer> {
                 () ->
                         !seen.updateAndGet(_ -> view(sites.standby(), vm))
                                 .path("pointAt")
-                                .asText("")
+                                .asString("")
                                 .equals(before));
         replicate(sites, vm, NEVER_SECONDS);
         await(
@@ -205,7 +205,7 @@ final class SiteBench implements Callable<Integer> {
         await(
                 "the takeover of " + vm,
                 () -> {
-                    Optional.ofNullable(view(standby, vm).path("pointAt").textValue())
+                    Optional.ofNullable(view(standby, vm).path("pointAt").stringValue(null))
                             .map(Instant::parse)
                             .filter(lastPoint.get()::isBefore)
                             .ifPresent(lastPoint::set);
@@ -282,7 +282,7 @@ final class SiteBench implements Callable<Integer> {
                 oldest =
                         Math.max(
                                 oldest,
-                                names.contains(view.path("name").asText())
+                                names.contains(view.path("name").asString())
                                         ? view.path("ageSeconds").asLong()
                                         : 0);
             }

@@ -24,9 +24,9 @@ final class SlowPeerBenchmark {
             for (int run = 1; run <= plan.runs(); run++) {
                 LockstepTestbed.await(
                         "the VM to be protected",
-                        () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
+                        () -> testbed.vmJson().path("protection").asString().equals("PROTECTED"));
                 try (var writer = new DiskWriteClient(testbed.guestAddress())) {
-                    var peer = testbed.vmJson().path("secondary").asText();
+                    var peer = testbed.vmJson().path("secondary").asString();
                     testbed.lab().injectFault(peer, ComponentFault.DISK_SLOW);
                     var start = TimeMark.now();
                     LockstepTestbed.await(

@@ -1,7 +1,5 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.TimedProgress;
@@ -19,6 +17,8 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay bench storage}. */
 @Command(
@@ -100,7 +100,7 @@ final class StorageBench implements Callable<Integer> {
             lab.createVm("speed", _ -> spec);
             EmulatedServers.await(
                     "the VM to start",
-                    () -> get.apply("vms/speed").path("state").asText().equals("Running"));
+                    () -> get.apply("vms/speed").path("state").asString().equals("Running"));
             var qemu = lab.qemuProcesses("speed").getFirst();
             var node =
                     List.of(
@@ -174,9 +174,9 @@ final class StorageBench implements Callable<Integer> {
     /** Returns the server of both VMs. */
     private static String awaitProtected(Function<String, JsonNode> get) {
         for (var vm : List.of(MIRRORED, SHARED)) {
-            awaitVm(get, vm, view -> view.path("protection").asText().equals("PROTECTED"));
+            awaitVm(get, vm, view -> view.path("protection").asString().equals("PROTECTED"));
         }
-        return get.apply("vms/" + SHARED).path("primary").asText();
+        return get.apply("vms/" + SHARED).path("primary").asString();
     }
 
     private void recordFailovers(Function<String, JsonNode> get, String lostServer) {
@@ -185,8 +185,8 @@ final class StorageBench implements Callable<Integer> {
                     get,
                     vm,
                     view ->
-                            view.path("state").asText().equals("Running")
-                                    && !view.path("primary").asText().equals(lostServer));
+                            view.path("state").asString().equals("Running")
+                                    && !view.path("primary").asString().equals(lostServer));
             var reports = get.apply("vms/" + vm + "/failovers");
             (vm.equals(SHARED) ? sharedMillis : mirroredMillis)
                     .add(reports.get(reports.size() - 1).path("totalMs").asDouble());

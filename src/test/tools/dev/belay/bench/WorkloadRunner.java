@@ -87,7 +87,7 @@ final class WorkloadRunner {
     private void measureInCluster() {
         LockstepTestbed.await(
                 "the disk to be mirrored",
-                () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
+                () -> testbed.vmJson().path("protection").asString().equals("PROTECTED"));
         var standaloneSamples = measureStandalone();
         testbed.enterLockstep();
         runStep("idle checkpoint pause", this::measureIdlePause);

@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Mappers;
 import dev.belay.os.PeriodicTask;
 import java.io.IOException;
@@ -11,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import tools.jackson.databind.JsonNode;
 
 /** Copies the alerts that a lab's nodes send into the history of a chaos run. */
 final class AlertRecorder implements AutoCloseable {
@@ -57,7 +57,7 @@ final class AlertRecorder implements AutoCloseable {
     }
 
     private void record(JsonNode alert) {
-        var id = alert.at("/concern/id").asText();
+        var id = alert.at("/concern/id").asString();
         if (alert.path("over").asBoolean()) {
             openIds.remove(id);
         } else {
@@ -69,9 +69,9 @@ final class AlertRecorder implements AutoCloseable {
                 "id",
                 id,
                 "occasion",
-                alert.path("occasion").asText(),
+                alert.path("occasion").asString(),
                 "text",
-                alert.at("/concern/title").asText());
+                alert.at("/concern/title").asString());
     }
 
     /** Waits until only the alerts of lasting problems are open, and records those problems. */
@@ -88,7 +88,7 @@ final class AlertRecorder implements AutoCloseable {
 
     private static List<String> currentProblems(TargetCluster cluster) {
         return cluster.get("/api/v1/concerns")
-                .map(answer -> answer.path("concerns").findValuesAsText("id"))
+                .map(answer -> answer.path("concerns").findValuesAsString("id"))
                 .orElse(List.of());
     }
 

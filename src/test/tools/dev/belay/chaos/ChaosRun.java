@@ -255,7 +255,7 @@ final class ChaosRun {
 
         private boolean isAtRestartLevel(Guest guest) {
             return cluster.get("/api/v1/vms/" + guest.name())
-                    .filter(vm -> vm.path("level").asText().equals("RESTART"))
+                    .filter(vm -> vm.path("level").asString().equals("RESTART"))
                     .isPresent();
         }
     }

@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.AuthOptions;
@@ -10,6 +9,7 @@ import java.util.Optional;
 import javax.net.ssl.SSLContext;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
 
 /**
  * An API client for test tools. It takes the same connection options as the CLI. Paths are relative

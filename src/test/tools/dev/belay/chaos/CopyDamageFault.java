@@ -3,8 +3,6 @@ package dev.belay.chaos;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.chaos.FaultKind.Target;
 import dev.belay.chaos.TargetCluster.Action;
 import dev.belay.chaos.TargetCluster.Guest;
@@ -24,6 +22,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * One fault that damages a copy of a test guest's disk, at a line that the guest has acknowledged.
@@ -165,7 +165,7 @@ final class CopyDamageFault {
                 "the VM to stop",
                 () -> {
                     // Belay seals a copy last, and cannot notice an edit that precedes the seal.
-                    if (!status().path("state").asText().equals("Stopped")
+                    if (!status().path("state").asString().equals("Stopped")
                             || !Files.exists(Path.of(badCopy.file() + ".closed"))) {
                         throw new LabException("its copy on " + badServer + " is still open");
                     }
@@ -185,7 +185,7 @@ final class CopyDamageFault {
         var path = lab.diskCopy(goodServer, guest.name()).file().toString();
         if (lab.get("/api/v1/disks").stream()
                 .flatMap(listing -> listing.path("disks").valueStream())
-                .filter(file -> file.path("path").asText().equals(path))
+                .filter(file -> file.path("path").asString().equals(path))
                 .noneMatch(file ->
                         file.path("newest").asBoolean() && file.path("whole").asBoolean())) {
             throw new LabException("the copy on " + goodServer + " is not up to date");
@@ -234,8 +234,8 @@ final class CopyDamageFault {
     private void resume() {
         lab.post(vmPath() + "/start");
         var spec = (ObjectNode) status();
-        if (!Set.of("Running", "Raising").contains(spec.path("state").asText())) {
-            throw new LabException(spec.path("explanation").asText());
+        if (!Set.of("Running", "Raising").contains(spec.path("state").asString())) {
+            throw new LabException(spec.path("explanation").asString());
         }
         spec.set("placement", statusBefore.path("placement"));
         diskActions.replaceSpec(guest.name(), spec);
@@ -278,16 +278,16 @@ final class CopyDamageFault {
     }
 
     private static boolean isProtected(JsonNode status) {
-        return status.path("protection").asText().equals("PROTECTED");
+        return status.path("protection").asString().equals("PROTECTED");
     }
 
     /** Returns the VM's own server, followed by that of its second copy. */
     private static List<String> serversOfProtectedVm(JsonNode status) {
-        if (!isProtected(status) || !status.path("secondary").isTextual()) {
+        if (!isProtected(status) || !status.path("secondary").isString()) {
             throw new LabException(
-                    "the VM is not protected: " + status.path("explanation").asText());
+                    "the VM is not protected: " + status.path("explanation").asString());
         }
-        return List.of(status.path("primary").asText(), status.path("secondary").asText());
+        return List.of(status.path("primary").asString(), status.path("secondary").asString());
     }
 
     private static void require(String description, Action check) {

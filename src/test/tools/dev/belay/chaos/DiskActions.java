@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
@@ -15,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The disk operations of a chaos run: snapshot, backup, revert, resize, hotplug, verification and
@@ -46,7 +46,8 @@ final class DiskActions {
     void backUp(String vm) {
         postAndAwait(vm + "/backup?keep=3&to=" + lab.sharedDirectory());
         startRestoreTest(vm);
-        var backup = lab.get("/api/v1/vms/" + vm + "/backups").orElseThrow().at("/0/name").asText();
+        var backup =
+                lab.get("/api/v1/vms/" + vm + "/backups").orElseThrow().at("/0/name").asString();
         // The rescue guest then stays through the next faults.
         var _ = send("GET", vm + "/backups/" + backup + "/files", "");
     }
@@ -81,7 +82,7 @@ final class DiskActions {
         var patch = Mappers.PLAIN.createObjectNode();
         int disks = spec.path("disks").size();
         int nics = spec.path("nics").size();
-        if (disks < MAX_DISKS && spec.at("/disks/0/kind").asText().equals("MIRRORED")) {
+        if (disks < MAX_DISKS && spec.at("/disks/0/kind").asString().equals("MIRRORED")) {
             patch.putArray("disks")
                     .addObject()
                     .put("name", "added" + disks)
@@ -92,7 +93,7 @@ final class DiskActions {
             patch.putArray("nics")
                     .addObject()
                     .put("number", nics + 1)
-                    .put("bridge", spec.at("/nics/0/bridge").asText());
+                    .put("bridge", spec.at("/nics/0/bridge").asString());
         }
         if (patch.isEmpty()) {
             throw new LabException(vm + " has enough devices");
@@ -129,7 +130,7 @@ final class DiskActions {
                 () -> {
                     var status = fetchVm(vm);
                     if (!status.path("current").asBoolean()
-                            || !status.path("desired").asText().equals("RUNNING")) {
+                            || !status.path("desired").asString().equals("RUNNING")) {
                         throw new LabException(vm + " may still be reverting");
                     }
                     recordStage.accept("over");
@@ -166,7 +167,7 @@ final class DiskActions {
 
     /** Sends a request without retrying, because a repeated revert would discard more writes. */
     private String send(String method, String vmPath, String body, String... headers) {
-        var node = lab.get("/api/v1/overview").orElseThrow().path("node").asText();
+        var node = lab.get("/api/v1/overview").orElseThrow().path("node").asString();
         var request =
                 HttpRequest.newBuilder(lab.apiUri(node).resolve("/api/v1/vms/" + vmPath))
                         .header("Content-Type", "application/json")

@@ -78,7 +78,7 @@ final class DiskReader {
     private void readDisk(Guest guest, String excludedServer) {
         var vmPath = "/api/v1/vms/" + guest.name();
         await(guest.name() + " to run", () -> runsElsewhere(vmPath, excludedServer));
-        var server = cluster.get(vmPath).orElseThrow().path("primary").asText();
+        var server = cluster.get(vmPath).orElseThrow().path("primary").asString();
         await(
                 "the disk of " + guest.name(),
                 guest.protocol().bootTimeout(),
@@ -107,13 +107,15 @@ final class DiskReader {
 
     private boolean runsElsewhere(String vmPath, String excludedServer) {
         return cluster.get(vmPath)
-                .filter(vm -> vm.path("primary").isTextual())
-                .filter(vm -> !vm.path("primary").asText().equals(excludedServer))
+                .filter(vm -> vm.path("primary").isString())
+                .filter(vm -> !vm.path("primary").asString().equals(excludedServer))
                 .isPresent();
     }
 
     private boolean fieldEquals(String vmPath, String field, String value) {
-        return cluster.get(vmPath).filter(vm -> vm.path(field).asText().equals(value)).isPresent();
+        return cluster.get(vmPath)
+                .filter(vm -> vm.path(field).asString().equals(value))
+                .isPresent();
     }
 
     private void postWithRetries(String requestPath) {

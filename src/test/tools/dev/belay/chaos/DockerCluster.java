@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.chaos.ExistingCluster.Scope;
 import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
@@ -21,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** The containers in {@code deployment/docker/compose.yaml}, as a target for chaos tests. */
 final class DockerCluster implements TargetCluster {

@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -9,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A user's own cluster as the target of a chaos test. Only the VMs and servers in the {@link Scope}
@@ -61,8 +61,8 @@ final class ExistingCluster implements TargetCluster {
             var vmJson =
                     callApi(() -> api.get("/vms/" + vm))
                             .orElseThrow(() -> new LabException("unknown VM '" + vm + "'"));
-            var address = vmJson.path("address").asText("");
-            if (address.isEmpty() || address.equals("null")) {
+            var address = vmJson.path("address").asString("");
+            if (address.isEmpty()) {
                 throw new LabException(
                         "VM '%s' has no address in its specification, so clients cannot reach it"
                                 .formatted(vm));
@@ -141,19 +141,19 @@ final class ExistingCluster implements TargetCluster {
             throw new LabException(node + " is not listed in --hit");
         }
         for (var server : get(API_PREFIX + "/servers").orElseThrow()) {
-            if (!server.path("state").asText().equals("up")) {
+            if (!server.path("state").asString().equals("up")) {
                 throw new LabException(
                         "skipping %s because %s is %s"
                                 .formatted(
                                         node,
-                                        server.path("name").asText(),
-                                        server.path("state").asText()));
+                                        server.path("name").asString(),
+                                        server.path("state").asString()));
             }
         }
         var server = get(API_PREFIX + "/servers/" + node).orElseThrow();
         var vmsOutsideScope = new ArrayList<String>();
         for (var vmNames : List.of(server.path("vms"), server.path("secondaries"))) {
-            vmNames.forEach(vm -> vmsOutsideScope.add(vm.asText()));
+            vmNames.forEach(vm -> vmsOutsideScope.add(vm.asString()));
         }
         vmsOutsideScope.removeAll(scope.vms());
         if (!vmsOutsideScope.isEmpty()) {

@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.chaos.FaultSchedule.Role;
 import dev.belay.chaos.TargetCluster.Action;
 import dev.belay.lab.LabException;
@@ -8,6 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Injects the faults that a chaos test has scheduled. Operator actions, such as stopping a VM, go
@@ -43,7 +43,7 @@ final class FaultInjector {
                                                     .findFirst());
                     case LEADER ->
                             cluster.get("/api/v1/health/ready")
-                                    .map(ready -> ready.path("journalLeader").asText());
+                                    .map(ready -> ready.path("journalLeader").asString());
                     case WITNESS -> cluster.nodes().stream().reduce((_, last) -> last);
                 };
         return candidate
@@ -56,8 +56,8 @@ final class FaultInjector {
     private Optional<String> vmField(String vm, String field) {
         return cluster.get("/api/v1/vms/" + vm)
                 .map(view -> view.path(field))
-                .filter(JsonNode::isTextual)
-                .map(JsonNode::asText);
+                .filter(JsonNode::isString)
+                .map(JsonNode::asString);
     }
 
     /**

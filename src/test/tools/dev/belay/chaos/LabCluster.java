@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.Lab;
 import dev.belay.lab.Lab.Direction;
@@ -24,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Runs chaos tests against a lab, which is a test cluster on this machine. The lab has VMs at every
@@ -357,7 +357,7 @@ final class LabCluster implements TargetCluster {
     private boolean isFenced(String server) {
         try {
             return lab.get("/api/v1/servers/" + server)
-                    .filter(view -> view.path("state").asText().equals("fenced"))
+                    .filter(view -> view.path("state").asString().equals("fenced"))
                     .isPresent();
         } catch (LabException _) {
             return false;
@@ -517,7 +517,7 @@ final class LabCluster implements TargetCluster {
         var pair =
                 lab.get("/api/v1/vms/" + vm).stream()
                         .flatMap(view -> Stream.of(view.path("primary"), view.path("secondary")))
-                        .map(JsonNode::asText);
+                        .map(JsonNode::asString);
         return Stream.concat(pair, lab.servers().stream())
                 .filter(lab.servers()::contains)
                 .filter(server -> !server.equals(node))

@@ -96,7 +96,7 @@ final class SecondSite implements AutoCloseable {
     }
 
     private static boolean haveRole(Lab lab, String role) {
-        return lab.get("/api/v1/replications").orElseThrow().findValuesAsText("role").stream()
+        return lab.get("/api/v1/replications").orElseThrow().findValuesAsString("role").stream()
                 .allMatch(role::equals);
     }
 

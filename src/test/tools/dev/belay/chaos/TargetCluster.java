@@ -1,6 +1,5 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -8,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import tools.jackson.databind.JsonNode;
 
 /** A cluster into which a chaos run injects faults. */
 interface TargetCluster extends AutoCloseable {

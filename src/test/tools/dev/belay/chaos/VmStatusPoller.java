@@ -1,11 +1,11 @@
 package dev.belay.chaos;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Polls the API and records each VM's reported status as a {@code claim} entry in the history of
@@ -49,7 +49,7 @@ final class VmStatusPoller implements AutoCloseable {
 
     private void recordStatuses(JsonNode vmsJson) {
         for (var vmJson : vmsJson) {
-            var vm = vmJson.path("name").asText();
+            var vm = vmJson.path("name").asString();
             if (!vms.contains(vm)) {
                 continue;
             }
@@ -58,21 +58,21 @@ final class VmStatusPoller implements AutoCloseable {
                 latestByVm.remove(vm);
                 continue;
             }
-            var state = vmJson.path("state").asText();
-            var protection = vmJson.path("protection").asText();
+            var state = vmJson.path("state").asString();
+            var protection = vmJson.path("protection").asString();
             recorder.record(
                     "api",
                     "claim",
                     "vm",
                     vm,
                     "level",
-                    vmJson.path("level").asText(),
+                    vmJson.path("level").asString(),
                     "protection",
                     protection,
                     "state",
                     state,
                     "on",
-                    vmJson.path("primary").asText(),
+                    vmJson.path("primary").asString(),
                     "fast",
                     vmJson.findValues("fastPath").stream().anyMatch(JsonNode::asBoolean));
             latestByVm.compute(

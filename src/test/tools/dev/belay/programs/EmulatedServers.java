@@ -3,7 +3,6 @@ package dev.belay.programs;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
@@ -26,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A cluster of a witness on this machine and two emulated servers, whose kernels are clients of the
@@ -91,7 +91,7 @@ public final class EmulatedServers implements AutoCloseable {
             // each other down until all of them time out.
             await(
                     server + " to identify its QEMU",
-                    () -> get("servers/" + server).path("qemu").isTextual());
+                    () -> get("servers/" + server).path("qemu").isString());
             var spec = SharedDiskVm.withoutGuest("probe", List.of("mirrored"));
             spec.putObject("placement").putArray("only").add(server);
             await(server + " to accept VMs", () -> isAccepted(spec));
@@ -179,7 +179,7 @@ public final class EmulatedServers implements AutoCloseable {
                 server + " to be up",
                 () ->
                         isAliveOrThrow(server)
-                                && get("servers/" + server).path("state").asText().equals("up"));
+                                && get("servers/" + server).path("state").asString().equals("up"));
     }
 
     private String nodeCommand(String node) {

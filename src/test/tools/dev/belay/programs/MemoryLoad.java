@@ -2,8 +2,6 @@ package dev.belay.programs;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.TestVm;
 import dev.belay.model.spec.KernelBoot;
 import java.io.BufferedReader;
@@ -12,6 +10,8 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.net.Socket;
 import java.time.Duration;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Controls the test guest's memory workload, {@code memload}, which ends with this connection. */
 public final class MemoryLoad implements AutoCloseable {

@@ -1,9 +1,9 @@
 package dev.belay.programs;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.TestVm;
 import java.util.List;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Builds the specifications of test VMs on shared storage. */
 public final class SharedDiskVm {

@@ -2,13 +2,8 @@ package dev.belay.backup;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import dev.belay.decision.backup.BackupSources;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.os.FileHandle;
 import java.io.IOException;
@@ -27,6 +22,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Reads and writes the directory of one backup, which holds the disk images, the VM specification
@@ -47,7 +47,6 @@ public record BackupDirectory(Path path) {
     private static final Pattern BACKUP_NAME = Pattern.compile("(.+)-\\d{8}-\\d{6}(-\\d+)?");
     private static final ObjectMapper JSON =
             Mappers.builder()
-                    .addModule(new Jdk8Module())
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                     .enable(SerializationFeature.INDENT_OUTPUT)
@@ -89,7 +88,9 @@ public record BackupDirectory(Path path) {
     public Optional<BackupManifest> manifest() {
         try {
             return Optional.ofNullable(
-                            JSON.treeToValue(readJson(MANIFEST_FILE), BackupManifest.class))
+                            CheckedJson.read(() ->
+                                    JSON.treeToValue(
+                                            readJson(MANIFEST_FILE), BackupManifest.class)))
                     .filter(manifest ->
                             manifest.files().keySet().stream()
                                     .allMatch(FILE_NAME.asMatchPredicate()))
@@ -191,7 +192,7 @@ public record BackupDirectory(Path path) {
                 .flatMap(BackupDirectory::findForeignDisk)
                 .map(disk ->
                         "%s takes the disk '%s' from outside the backup"
-                                .formatted(SPEC_FILE, printable(disk.path("name").asText())))
+                                .formatted(SPEC_FILE, printable(disk.path("name").asString(""))))
                 .orElse(SPEC_FILE + " is missing or invalid");
     }
 
@@ -208,9 +209,9 @@ public record BackupDirectory(Path path) {
     }
 
     static boolean isNeverSaved(JsonNode disk) {
-        var kind = disk.path("kind").asText();
+        var kind = disk.path("kind").asString("");
         return kind.equalsIgnoreCase("ephemeral")
-                || (kind.matches("(?i)shared|local") && disk.path("readOnly").booleanValue());
+                || (kind.matches("(?i)shared|local") && disk.path("readOnly").booleanValue(false));
     }
 
     private Optional<ObjectNode> uncheckedSpecification() {
@@ -227,7 +228,7 @@ public record BackupDirectory(Path path) {
     public String vmName() {
         return manifest()
                 .map(BackupManifest::vm)
-                .or(() -> specification().map(spec -> spec.path("name").asText()))
+                .or(() -> specification().map(spec -> spec.path("name").asString("")))
                 .or(this::vmNameInPath)
                 .orElse("");
     }
@@ -261,7 +262,7 @@ public record BackupDirectory(Path path) {
             throw new IOException(file + " is not a regular file or exceeds 1 MiB");
         }
         try (var in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-            return JSON.readTree(in.readNBytes((int) MIB));
+            return CheckedJson.read(() -> JSON.readTree(in.readNBytes((int) MIB)));
         }
     }
 
@@ -329,14 +330,14 @@ public record BackupDirectory(Path path) {
         return spec.path("disks")
                 .valueStream()
                 .filter(disk ->
-                        disk.path("kind").asText().equalsIgnoreCase("mirrored")
+                        disk.path("kind").asString("").equalsIgnoreCase("mirrored")
                                 && FILE_NAME.matcher(imageFileName(disk)).matches())
                 .map(ObjectNode.class::cast)
                 .toList();
     }
 
     private static String imageFileName(JsonNode disk) {
-        var image = disk.path("image").asText();
+        var image = disk.path("image").asString("");
         return image.substring(image.lastIndexOf('/') + 1);
     }
 
@@ -353,8 +354,8 @@ public record BackupDirectory(Path path) {
             // A raw image would be read without the precautions of BackupImage.
             disk.put("format", "qcow2");
             // Skip the "flash" disk, which is the UEFI variable store and has a fixed size.
-            if (!disk.path("bus").asText().equalsIgnoreCase("flash")
-                    && disk.path("sizeMiB").asText("0").equals("0")) {
+            if (!disk.path("bus").asString("").equalsIgnoreCase("flash")
+                    && disk.path("sizeMiB").asString("0").equals("0")) {
                 virtualSizeBytes(imageName)
                         .ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
             }
@@ -371,11 +372,11 @@ public record BackupDirectory(Path path) {
                 && !cloudInit.hasNonNull("instance")) {
             // Keep the instance ID, or cloud-init would repeat the first-boot setup in the restored
             // guest.
-            cloudInit.put("instance", spec.path("name").asText());
+            cloudInit.put("instance", spec.path("name").asString(""));
         }
         spec.put("name", name);
         if (!keepsIdentity) {
-            if (!spec.path("uuid").asText("none").equals("none")) {
+            if (!spec.path("uuid").asString("none").equals("none")) {
                 spec.put("uuid", "auto");
             }
             spec.path("nics")

@@ -1,7 +1,7 @@
 package dev.belay.backup;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupParameters;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.job.ByteCounter;
 import dev.belay.model.BackupContext;
@@ -31,6 +31,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Writes one backup. Its directory has a temporary name until all files are complete and flushed.
@@ -307,7 +308,9 @@ public final class BackupWriter {
      */
     public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress)
             throws IOException {
-        var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
+        var spec =
+                (ObjectNode)
+                        CheckedJson.read(() -> Mappers.PLAIN.readTree(parameters.specification()));
         unfinishedBackup.writeJson(
                 BackupDirectory.SPEC_FILE, unfinishedBackup.specWithImagePaths(spec, finalPath));
         var files =

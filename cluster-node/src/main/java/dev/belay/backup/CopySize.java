@@ -34,9 +34,9 @@ public final class CopySize {
                 Path.of("/"),
                 List.of("ls", "--no-lock", copy.id()),
                 entry -> {
-                    if (entry.path("type").asText().equals("file")
-                            && isCounted(entry.path("name").asText())) {
-                        bytes.addAndGet(entry.path("size").asLong());
+                    if (entry.path("type").asString("").equals("file")
+                            && isCounted(entry.path("name").asString(""))) {
+                        bytes.addAndGet(entry.path("size").asLong(0));
                     }
                 });
         return bytes.get() == copy.bytes().get();

@@ -170,11 +170,11 @@ final class OffsiteUploader {
                         if (message.has("bytes_done")) {
                             progress.update(
                                     new ByteProgress(
-                                            message.path("bytes_done").asLong(),
-                                            message.path("total_bytes").asLong()));
+                                            message.path("bytes_done").asLong(0),
+                                            message.path("total_bytes").asLong(0)));
                         }
                         if (message.has("snapshot_id")) {
-                            snapshotId.set(message.path("snapshot_id").asText());
+                            snapshotId.set(message.path("snapshot_id").asString(""));
                         }
                     });
             requireComplete(backup);

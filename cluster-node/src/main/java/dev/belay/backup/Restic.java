@@ -1,7 +1,6 @@
 package dev.belay.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.input.Mappers;
+import dev.belay.input.CheckedJson;
 import dev.belay.model.OffsiteRepository;
 import dev.belay.os.Await;
 import dev.belay.os.BackgroundPriority;
@@ -22,6 +21,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Runs restic on one repository. Each restic snapshot holds one backup and those that it depends
@@ -170,19 +170,20 @@ public final class Restic {
                     if (json.isObject()) {
                         snapshots.add(
                                 new Snapshot(
-                                        json.path("id").asText(),
+                                        json.path("id").asString(""),
                                         tag(json, VM_TAG).orElse(UNKNOWN),
                                         tag(json, BACKUP_TAG).orElse(UNKNOWN),
-                                        Instant.parse(json.path("time").asText()),
+                                        Instant.parse(json.path("time").asString("")),
                                         json.path("paths")
                                                 .valueStream()
-                                                .map(path -> path.asText().replaceFirst(".*/", ""))
+                                                .map(path ->
+                                                        path.asString("").replaceFirst(".*/", ""))
                                                 .toList(),
                                         json.path("tags")
                                                 .valueStream()
-                                                .map(JsonNode::asText)
+                                                .map(item -> item.asString(""))
                                                 .anyMatch(DOUBTFUL_TAG::equals),
-                                        json.path("hostname").asText(),
+                                        json.path("hostname").asString(""),
                                         tag(json, CLUSTER_TAG),
                                         tag(json, LINEAGE_TAG),
                                         numberTag(json, SEQUENCE_TAG).orElse(0L),
@@ -202,7 +203,7 @@ public final class Restic {
     private static Optional<String> tag(JsonNode snapshot, String prefix) {
         return snapshot.path("tags")
                 .valueStream()
-                .map(JsonNode::asText)
+                .map(item -> item.asString(""))
                 .filter(tag -> tag.startsWith(prefix))
                 .map(tag -> tag.substring(prefix.length()))
                 .filter(BackupDirectory.FILE_NAME.asMatchPredicate())
@@ -262,16 +263,7 @@ public final class Restic {
             throws IOException {
         run(
                 command(directory, Stream.concat(Stream.of("--json"), arguments.stream()).toList())
-                        .withOutputReader(output -> {
-                            try (var messages =
-                                    Mappers.PLAIN
-                                            .readerFor(JsonNode.class)
-                                            .<JsonNode>readValues(output)) {
-                                while (messages.hasNextValue()) {
-                                    consumer.accept(messages.nextValue());
-                                }
-                            }
-                        }));
+                        .withOutputReader(output -> CheckedJson.forEachValue(output, consumer)));
     }
 
     private void run(Tool tool) throws IOException {

@@ -1,7 +1,5 @@
 package dev.belay.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,6 +9,7 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The files of the server that a backup's specification lets the guest read, such as an ISO (safety
@@ -84,16 +83,16 @@ public record ServerFiles(ObjectNode spec, Predicate<String> isKnown) {
 
     /** The guest runs only if its kernel is real, so that directory holds files for guests. */
     private boolean isBesideKernel(Path file) throws IOException {
-        var kernel = spec.path("kernel").asText();
+        var kernel = spec.path("kernel").asString("");
         return kernel.startsWith("/")
                 && Path.of(kernel).toRealPath().resolveSibling("").equals(file.getParent());
     }
 
     /** A workstation lacks the kernel and its initrd, and must still be able to restore the VM. */
     private boolean isBootFile(String file) {
-        var kernel = spec.path("kernel").asText();
+        var kernel = spec.path("kernel").asString("");
         return file.equals(kernel)
-                || (file.equals(spec.path("initrd").asText())
+                || (file.equals(spec.path("initrd").asString(""))
                         && Path.of(file)
                                 .resolveSibling("")
                                 .equals(Path.of(kernel).resolveSibling("")));
@@ -108,7 +107,7 @@ public record ServerFiles(ObjectNode spec, Predicate<String> isKnown) {
                         Stream.of(spec.path("kernel"), spec.path("initrd")),
                         devices.flatMap(device ->
                                 Stream.of(device, device.path("path"), device.path("image"))))
-                .map(JsonNode::asText)
+                .map(item -> item.asString(""))
                 .filter(file -> file.contains("/") || file.contains(":"))
                 .filter(isKnown.negate());
     }

@@ -1,6 +1,5 @@
 package dev.belay.doctor;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.config.FenceAgentSettings;
 import dev.belay.doctor.Finding.Verdict;
 import dev.belay.fencing.FenceAgentReport;
@@ -23,6 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay doctor}, which checks the local machine and suggests fixes. */
 @Command(
@@ -113,7 +113,7 @@ public final class DoctorCommand implements Callable<Integer> {
                             () ->
                                     localNodeStatus
                                             .get()
-                                            .map(node -> node.path("qemu").textValue())));
+                                            .map(node -> node.path("qemu").stringValue(null))));
             checks.add(new LockstepCheck(installation, localNodeStatus));
             checks.add(new RingCheck(context.qemuSettings()));
             var bridgeCheck =

@@ -1,6 +1,5 @@
 package dev.belay.doctor;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -10,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** Queries the local node's API to check its readiness and the clock skew between nodes. */
 final class LocalNodeCheck implements Check {
@@ -79,7 +79,7 @@ final class LocalNodeCheck implements Check {
         return queryOnce() instanceof QueryResult.Success success
                 ? success.nodes()
                         .valueStream()
-                        .filter(node -> node.path("name").asText().equals(nodeName))
+                        .filter(node -> node.path("name").asString("").equals(nodeName))
                         .findFirst()
                 : Optional.empty();
     }
@@ -155,14 +155,14 @@ final class LocalNodeCheck implements Check {
     }
 
     private static Finding readinessFinding(JsonNode readiness) {
-        if (!readiness.path("ready").asBoolean()) {
+        if (!readiness.path("ready").asBoolean(false)) {
             return Finding.bad(
                     SUBJECT,
                     "Running, but not ready: %s."
-                            .formatted(readiness.path("why").asText("no reason given")),
-                    readiness.path("hint").asText("Wait and try again."));
+                            .formatted(readiness.path("why").asString("no reason given")),
+                    readiness.path("hint").asString("Wait and try again."));
         }
-        var failoverDisabledReason = readiness.path("disarmed").textValue();
+        var failoverDisabledReason = readiness.path("disarmed").stringValue(null);
         return failoverDisabledReason == null
                 ? Finding.good(SUBJECT, "Running and ready.")
                 : Finding.degraded(
@@ -173,9 +173,9 @@ final class LocalNodeCheck implements Check {
     }
 
     private static Finding clockSkewFinding(JsonNode node) {
-        long aheadSeconds = node.path("clockAheadSeconds").asLong();
+        long aheadSeconds = node.path("clockAheadSeconds").asLong(0);
         return Finding.degraded(
-                "clock of " + node.path("name").asText(),
+                "clock of " + node.path("name").asString(""),
                 "%d s %s this machine's clock."
                         .formatted(
                                 Math.abs(aheadSeconds), aheadSeconds < 0 ? "behind" : "ahead of"),

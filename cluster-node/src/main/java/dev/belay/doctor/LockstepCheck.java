@@ -1,11 +1,11 @@
 package dev.belay.doctor;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.qemu.QemuInstallation;
 import dev.belay.replica.HypervisorException;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Reports whether this server has passed the lockstep self-test. This check only reads the result
@@ -58,12 +58,12 @@ record LockstepCheck(
                     "The node has not reported its lockstep self-test result yet.",
                     "Try again shortly.");
         }
-        return selfTestResult.asBoolean()
+        return selfTestResult.asBoolean(false)
                 ? Finding.good(SUBJECT, "This server can run VMs in lockstep.")
                 : Finding.degraded(
                         SUBJECT,
                         "This server cannot run VMs in lockstep. The node reports: "
-                                + status.path("explanation").asText(),
+                                + status.path("explanation").asString(""),
                         "Fix the reported problem. The self-test is retried every five minutes.");
     }
 }

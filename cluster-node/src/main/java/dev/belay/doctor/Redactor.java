@@ -1,7 +1,5 @@
 package dev.belay.doctor;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigRenderOptions;
 import java.io.IOException;
@@ -12,6 +10,8 @@ import java.util.Comparator;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Removes secrets from a bug report. It remembers each value that it hides in the settings or the
@@ -68,9 +68,9 @@ final class Redactor {
         if (value instanceof ObjectNode object) {
             for (var field : SECRET_FIELDS) {
                 var secret = object.path(field);
-                if (!secret.asText("").isEmpty() || !secret.isEmpty()) {
-                    remember(secret.asText(""));
-                    secret.forEach(element -> remember(element.asText("")));
+                if (!secret.asString("").isEmpty() || !secret.isEmpty()) {
+                    remember(secret.asString(""));
+                    secret.forEach(element -> remember(element.asString("")));
                     object.put(field, HIDDEN);
                 }
             }

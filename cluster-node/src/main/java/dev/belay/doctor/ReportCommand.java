@@ -2,7 +2,6 @@ package dev.belay.doctor;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.cli.client.ApiClient;
@@ -34,6 +33,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay report}. It collects what it can, also while no node responds. */
 @Command(
@@ -129,15 +129,15 @@ public final class ReportCommand extends ApiCommand implements Callable<Integer>
                 if (response.get().status() == HttpURLConnection.HTTP_OK) {
                     addJson(path.replace('/', '-'), response.get().body());
                 } else {
-                    gaps.add(path + ": " + response.get().body().path("detail").asText());
+                    gaps.add(path + ": " + response.get().body().path("detail").asString(""));
                 }
             }
             var activity = client.get(ACTIVITY_PATH).body();
-            while (!activity.path("complete").asBoolean()) {
+            while (!activity.path("complete").asBoolean(false)) {
                 activity = client.get(ACTIVITY_PATH).body();
             }
             addJson("activity", activity);
-            long end = client.get("/events?latest=true&max=1").body().path("next").asLong();
+            long end = client.get("/events?latest=true&max=1").body().path("next").asLong(0);
             var events = ApiClient.MAPPER.createArrayNode();
             for (long from = Math.max(1, end - EVENT_PAGES * EVENT_PAGE_SIZE), previous = 0;
                     from < end && from > previous; ) {
@@ -146,7 +146,7 @@ public final class ReportCommand extends ApiCommand implements Callable<Integer>
                                 .body();
                 page.path("events").forEach(events::add);
                 previous = from;
-                from = page.path("next").asLong();
+                from = page.path("next").asLong(0);
             }
             addJson("events", events);
         } catch (CliException e) {

@@ -1,23 +1,22 @@
 package dev.belay.format;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.BeanDescription;
-import com.fasterxml.jackson.databind.DeserializationConfig;
-import com.fasterxml.jackson.databind.DeserializationContext;
-import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
-import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.persistence.kryo.ModelTypes;
 import dev.belay.persistence.kryo.RecordFormats;
-import java.io.IOException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.BeanDescription;
+import tools.jackson.databind.DeserializationConfig;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.deser.ValueDeserializerModifier;
+import tools.jackson.databind.deser.std.DelegatingDeserializer;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Supplies the fields that are missing from a JSON file written by an earlier version. Jackson
  * would otherwise set them to null. They get the same values as in older Kryo data.
  */
-public final class MissingFieldDefaults extends BeanDeserializerModifier {
+public final class MissingFieldDefaults extends ValueDeserializerModifier {
     private static final long serialVersionUID = 1;
 
     private final transient ObjectMapper mapper;
@@ -33,8 +32,10 @@ public final class MissingFieldDefaults extends BeanDeserializerModifier {
     }
 
     @Override
-    public JsonDeserializer<?> modifyDeserializer(
-            DeserializationConfig config, BeanDescription bean, JsonDeserializer<?> deserializer) {
+    public ValueDeserializer<?> modifyDeserializer(
+            DeserializationConfig config,
+            BeanDescription.Supplier bean,
+            ValueDeserializer<?> deserializer) {
         var type = bean.getBeanClass();
         return formats.mayLackComponents(type)
                 ? new DefaultingDeserializer(
@@ -43,27 +44,24 @@ public final class MissingFieldDefaults extends BeanDeserializerModifier {
     }
 
     private final class DefaultingDeserializer extends DelegatingDeserializer {
-        private static final long serialVersionUID = 1;
-
         private final ObjectNode defaultFields;
 
-        DefaultingDeserializer(JsonDeserializer<?> deserializer, ObjectNode defaultFields) {
+        DefaultingDeserializer(ValueDeserializer<?> deserializer, ObjectNode defaultFields) {
             super(deserializer);
             this.defaultFields = defaultFields;
         }
 
         @Override
-        protected JsonDeserializer<?> newDelegatingInstance(JsonDeserializer<?> deserializer) {
+        protected ValueDeserializer<?> newDelegatingInstance(ValueDeserializer<?> deserializer) {
             return new DefaultingDeserializer(deserializer, defaultFields);
         }
 
         @Override
-        public Object deserialize(JsonParser in, DeserializationContext context)
-                throws IOException {
+        public Object deserialize(JsonParser in, DeserializationContext context) {
             var storedFields = (ObjectNode) context.readTree(in);
             ObjectNode fields = defaultFields.deepCopy();
             fields.setAll(storedFields);
-            try (var mergedParser = fields.traverse(in.getCodec())) {
+            try (var mergedParser = fields.traverse(context)) {
                 mergedParser.nextToken();
                 return formats.withImpliedAdditions(
                         super.deserialize(mergedParser, context), name -> !storedFields.has(name));

@@ -1,9 +1,5 @@
 package dev.belay.health;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
@@ -13,6 +9,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * Reports the SMART health of this server's drives, if {@code smartctl} is installed.
@@ -54,8 +54,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     }
 
     private Component checkDrive(JsonNode drive) {
-        var name = drive.path("name").asText();
-        var scannedType = drive.path("type").asText();
+        var name = drive.path("name").asString("");
+        var scannedType = drive.path("type").asString("");
         // A scan does not open the drives, and cannot tell SATA from SCSI. It lists both types as
         // "scsi". With "auto", smartctl detects the real type.
         var deviceType = scannedType.equals("scsi") ? "auto" : scannedType;
@@ -70,8 +70,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
             return unknownHealth(name, "SMART status is unavailable");
         }
         int warnings =
-                report.path("nvme_smart_health_information_log").path("critical_warning").asInt();
-        if (!passed.asBoolean() && warnings != NVME_TEMPERATURE_WARNING) {
+                report.path("nvme_smart_health_information_log").path("critical_warning").asInt(0);
+        if (!passed.asBoolean(false) && warnings != NVME_TEMPERATURE_WARNING) {
             return new Component(
                     Kind.DRIVE, name, Health.FAILED, "SMART reports that the drive is failing");
         }
@@ -80,8 +80,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
                         .path("table")
                         .valueStream()
                         .filter(row ->
-                                UNREADABLE_SECTOR_ATTRIBUTES.contains(row.path("id").asInt()))
-                        .mapToLong(row -> row.path("raw").path("value").asLong())
+                                UNREADABLE_SECTOR_ATTRIBUTES.contains(row.path("id").asInt(0)))
+                        .mapToLong(row -> row.path("raw").path("value").asLong(0))
                         .max()
                         .orElse(0);
         return unreadableSectors > 0
@@ -106,7 +106,7 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
         command.addAll(List.of(options));
         try {
             return JSON.readTree(commandRunner.apply(command));
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             return MissingNode.getInstance();
         }
     }

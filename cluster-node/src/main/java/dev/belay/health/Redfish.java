@@ -1,8 +1,5 @@
 package dev.belay.health;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.decision.Component.Kind;
 import dev.belay.input.Mappers;
 import dev.belay.os.TimeMark;
@@ -25,6 +22,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLHandshakeException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /** Reads a management controller over HTTPS, in both the older and the newer schema. */
 final class Redfish implements Bmc {
@@ -131,7 +131,7 @@ final class Redfish implements Bmc {
 
         private JsonNode follow(JsonNode link) throws IOException {
             return link.has("@odata.id")
-                    ? get(link.path("@odata.id").asText())
+                    ? get(link.path("@odata.id").asString(""))
                     : MissingNode.getInstance();
         }
 
@@ -161,7 +161,7 @@ final class Redfish implements Bmc {
             }
             try {
                 return Mappers.PLAIN.readTree(response.body());
-            } catch (JsonProcessingException e) {
+            } catch (JacksonException e) {
                 throw new IOException(
                         "the controller does not answer %s with JSON".formatted(path), e);
             }
@@ -216,12 +216,12 @@ final class Redfish implements Bmc {
     private static Reading toReading(Kind kind, JsonNode part) {
         var name =
                 Stream.of("Name", "FanName", "MemberId", "Id")
-                        .map(field -> part.path(field).asText(""))
+                        .map(field -> part.path(field).asString(""))
                         .filter(text -> !text.isBlank())
                         .findFirst()
                         .orElse("");
-        var health = part.at("/Status/Health").asText("");
-        boolean isSeated = !part.at("/Status/State").asText("").equals("Absent");
+        var health = part.at("/Status/Health").asString("");
+        boolean isSeated = !part.at("/Status/State").asString("").equals("Absent");
         var state =
                 !isSeated
                         ? State.SILENT
@@ -230,7 +230,7 @@ final class Redfish implements Bmc {
                             case "Warning", "Critical" -> State.FAULTY;
                             default -> State.UNREADABLE;
                         };
-        var position = part.path("MemberId").asText(part.path("Id").asText(""));
+        var position = part.path("MemberId").asString(part.path("Id").asString(""));
         return new Reading(
                 kind,
                 name,

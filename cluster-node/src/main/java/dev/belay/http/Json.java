@@ -2,12 +2,6 @@ package dev.belay.http;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonValue;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.databind.introspect.Annotated;
-import com.fasterxml.jackson.databind.introspect.AnnotatedMethod;
-import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.membership.MembershipEvent;
@@ -19,6 +13,11 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.cfg.DateTimeFeature;
+import tools.jackson.databind.cfg.MapperConfig;
+import tools.jackson.databind.introspect.Annotated;
+import tools.jackson.databind.introspect.AnnotatedMethod;
 
 /**
  * The JSON mapping of the HTTP API. Only a record's components are serialized, absent values become
@@ -27,9 +26,8 @@ import org.jspecify.annotations.Nullable;
 public final class Json {
     public static final ObjectMapper MAPPER =
             Mappers.fieldsOnlyBuilder()
-                    .addModule(new JavaTimeModule())
-                    .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
-                    .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
+                    .disable(DateTimeFeature.WRITE_DATES_AS_TIMESTAMPS)
+                    .disable(DateTimeFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
                     .annotationIntrospector(new ScalarRecordIntrospector())
                     .addMixIn(SecretHash.class, RedactedMixIn.class)
                     .addMixIn(Secret.class, RedactedMixIn.class)
@@ -41,12 +39,7 @@ public final class Json {
     private Json() {}
 
     public static String serialize(Object value) {
-        try {
-            return MAPPER.writeValueAsString(value);
-        } catch (JsonProcessingException e) {
-            throw new IllegalStateException(
-                    "Cannot serialize " + value.getClass().getName() + " as JSON", e);
-        }
+        return MAPPER.writeValueAsString(value);
     }
 
     /**
@@ -58,13 +51,13 @@ public final class Json {
                 Set.of(VmName.class, ServerName.class, Epoch.class, Incarnation.class);
 
         @Override
-        public @Nullable Boolean hasAsValue(Annotated member) {
+        public @Nullable Boolean hasAsValue(MapperConfig<?> config, Annotated member) {
             if (member instanceof AnnotatedMethod method
                     && SCALAR_TYPES.contains(method.getDeclaringClass())) {
                 var component = method.getDeclaringClass().getRecordComponents()[0];
                 return component.getAccessor().equals(method.getAnnotated());
             }
-            return super.hasAsValue(member);
+            return super.hasAsValue(config, member);
         }
     }
 

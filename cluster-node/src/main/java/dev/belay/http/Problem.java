@@ -1,10 +1,10 @@
 package dev.belay.http;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
 import java.util.Locale;
 import java.util.Map;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * An API error in the format of RFC 9457 (Problem Details), with a hint on how to resolve it.

@@ -1,7 +1,5 @@
 package dev.belay.http;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.decision.access.Role;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -24,6 +22,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.server.AllDirectives;
 import org.apache.pekko.http.javadsl.server.Rejections;
 import org.apache.pekko.http.javadsl.server.Route;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * All routes of the API. {@code openapi.yaml} defines each route's method, path and required role
@@ -222,9 +222,9 @@ public final class RouteTable extends AllDirectives {
     }
 
     private static Operation parseOperation(String path, String method, JsonNode definition) {
-        var role = definition.path("x-role").asText();
+        var role = definition.path("x-role").asString("");
         return new Operation(
-                definition.path("operationId").asText(),
+                definition.path("operationId").asString(""),
                 HttpMethods.lookup(method.toUpperCase(Locale.ROOT)).orElseThrow(),
                 nonEmptySegments(List.of((BASE_PATH + path).split("/"))),
                 role.equals(PUBLIC_ROLE)

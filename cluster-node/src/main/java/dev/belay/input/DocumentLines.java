@@ -1,13 +1,13 @@
 package dev.belay.input;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonToken;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * The line of each field in one document, for error messages.
@@ -17,27 +17,27 @@ import java.util.Map;
 public record DocumentLines(Map<String, Integer> byPointer) {
     /** Returns an entry for each of the first documents that {@link DocumentParser} returns. */
     public static List<DocumentLines> of(String text) {
-        var json = read(DocumentParser.jsonFactory(), text);
+        var json = read(DocumentParser.JSON, text);
         return text.stripLeading().matches("(?s)[{\\[/].*") && !json.isEmpty()
                 ? json
-                : read(new YAMLFactory(), text);
+                : read(new YAMLMapper(), text);
     }
 
-    private static List<DocumentLines> read(JsonFactory factory, String text) {
+    private static List<DocumentLines> read(ObjectMapper mapper, String text) {
         var documents = new ArrayList<DocumentLines>();
         var lines = new HashMap<String, Integer>();
-        try (var parser = factory.createParser(text)) {
+        try (var parser = mapper.createParser(text)) {
             for (var token = parser.nextToken(); token != null; token = parser.nextToken()) {
-                if (token == JsonToken.FIELD_NAME || token.isStructStart()) {
+                if (token == JsonToken.PROPERTY_NAME || token.isStructStart()) {
                     lines.putIfAbsent(
-                            parser.getParsingContext().pathAsPointer().toString(),
+                            parser.streamReadContext().pathAsPointer().toString(),
                             parser.currentTokenLocation().getLineNr());
-                } else if (token.isStructEnd() && parser.getParsingContext().inRoot()) {
+                } else if (token.isStructEnd() && parser.streamReadContext().inRoot()) {
                     documents.add(new DocumentLines(Map.copyOf(lines)));
                     lines.clear();
                 }
             }
-        } catch (IOException _) {
+        } catch (JacksonException _) {
             // DocumentParser reports syntax errors.
         }
         return documents;

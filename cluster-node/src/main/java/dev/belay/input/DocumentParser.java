@@ -1,24 +1,23 @@
 package dev.belay.input;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.StreamReadFeature;
-import com.fasterxml.jackson.core.json.JsonReadFeature;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.belay.input.DocumentParser.Syntax;
 import dev.belay.input.TextDecoder.UnreadableInputException;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.json.JsonReadFeature;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Parses JSON or YAML user input into {@link JsonNode} trees. JSON input holds one document, while
  * YAML input may hold several.
  */
 public final class DocumentParser {
-    private static final JsonMapper JSON =
+    static final JsonMapper JSON =
             Mappers.builder()
                     .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                     .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
@@ -38,10 +37,6 @@ public final class DocumentParser {
 
     private DocumentParser() {}
 
-    static JsonFactory jsonFactory() {
-        return JSON.getFactory();
-    }
-
     /** Parses the text. The result has at least one document. */
     public static List<JsonNode> read(String text, Syntax syntax) throws UnreadableInputException {
         var trimmed = text.stripLeading();
@@ -57,7 +52,7 @@ public final class DocumentParser {
         if (syntax == Syntax.JSON || trimmed.matches("(?s)[{\\[/].*")) {
             try {
                 return List.of(JSON.readTree(text));
-            } catch (JsonProcessingException e) {
+            } catch (JacksonException e) {
                 if (syntax == Syntax.JSON) {
                     throw new UnreadableInputException("invalid JSON: " + describeError(e));
                 }
@@ -70,7 +65,7 @@ public final class DocumentParser {
         return documents;
     }
 
-    private static String describeError(JsonProcessingException e) {
+    private static String describeError(JacksonException e) {
         var summary =
                 Optional.ofNullable(e.getOriginalMessage())
                         .flatMap(message -> message.lines().findFirst())
@@ -120,7 +115,7 @@ public final class DocumentParser {
 
     /** Describes a value for an error message. A quoted number is described as a number. */
     public static String describeValue(JsonNode node) {
-        var text = FieldReader.toDisplayText(node.asText());
+        var text = FieldReader.toDisplayText(node.asString(""));
         return switch (node.getNodeType()) {
             case ARRAY -> "a list";
             case OBJECT, POJO -> "an object";

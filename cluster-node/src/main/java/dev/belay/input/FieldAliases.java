@@ -1,6 +1,5 @@
 package dev.belay.input;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.spec.DiskKind;
 import java.math.BigDecimal;
 import java.util.List;
@@ -9,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Maps the field names of other products to Belay's, so that the error for an unknown field can
@@ -136,7 +136,7 @@ final class FieldAliases {
      */
     private static boolean isCreatedByBelay(JsonNode disk) {
         return EnumChoice.DISK_KIND
-                .parse(disk.path("kind").asText())
+                .parse(disk.path("kind").asString(""))
                 .filter(DiskKind::isCreatedByBelay)
                 .isPresent();
     }
@@ -147,7 +147,7 @@ final class FieldAliases {
      */
     static String suggestReplacement(Section section, String field, String alias, JsonNode object) {
         var value = object.path(alias);
-        var text = value.isValueNode() ? FieldReader.toDisplayText(value.asText()) : "";
+        var text = value.isValueNode() ? FieldReader.toDisplayText(value.asString("")) : "";
         return switch (field) {
             case String _ when text.isEmpty() -> "use " + field;
             case "cpus" -> "use cpus: " + cpuCount(object, text);
@@ -178,13 +178,13 @@ final class FieldAliases {
      */
     static String wrongTypeHint(String objectPath, String field, JsonNode value) {
         var typo =
-                value.isTextual()
-                        ? YamlTypos.diagnoseToken(value.asText())
+                value.isString()
+                        ? YamlTypos.diagnoseToken(value.asString(""))
                         : Optional.<String>empty();
-        if (!value.isTextual() || !objectPath.isEmpty() || typo.isPresent()) {
+        if (!value.isString() || !objectPath.isEmpty() || typo.isPresent()) {
             return typo.map("; "::concat).orElse("");
         }
-        var text = FieldReader.toDisplayText(value.asText());
+        var text = FieldReader.toDisplayText(value.asString(""));
         var suggestion =
                 switch (field.replaceFirst("\\[.*", "")) {
                     case "disks" -> suggestDisks(text);
@@ -215,7 +215,7 @@ final class FieldAliases {
     private static String cpuCount(JsonNode object, String givenCount) {
         var factors =
                 Stream.of("sockets", "cores", "threads")
-                        .map(key -> Amounts.parseInteger(object.path(key).asText()))
+                        .map(key -> Amounts.parseInteger(object.path(key).asString("")))
                         .flatMap(Optional::stream)
                         .toList();
         return factors.size() < 2

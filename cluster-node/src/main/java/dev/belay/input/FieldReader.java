@@ -1,6 +1,5 @@
 package dev.belay.input;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.FieldError;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -10,6 +9,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Reads the fields of one JSON or YAML object by name, with strict type checks. Reading an invalid
@@ -53,7 +53,7 @@ public final class FieldReader {
             addError(field, "expected text, but got " + DocumentParser.describeValue(value.get()));
             return Optional.empty();
         }
-        var text = value.get().asText();
+        var text = value.get().asString("");
         var controlChar = text.chars().filter(Character::isISOControl).findFirst();
         if (text.isBlank() || text.length() > maxLength || controlChar.isPresent()) {
             addError(
@@ -85,7 +85,7 @@ public final class FieldReader {
                     problem.ifPresent(reason -> addError(field, reason));
                     return problem.isEmpty();
                 })
-                .map(JsonNode::asText);
+                .map(JsonNode::asString);
     }
 
     private static Optional<String> findMultilineTextError(JsonNode value, int maxLength) {
@@ -94,7 +94,7 @@ public final class FieldReader {
                     "expected text, but got %s; use | and indent the text on the following lines"
                             .formatted(DocumentParser.describeValue(value)));
         }
-        var text = value.asText();
+        var text = value.asString("");
         if (text.isBlank() || text.length() > maxLength) {
             return Optional.of(
                     "expected 1 to %d characters, but got %d"
@@ -164,7 +164,7 @@ public final class FieldReader {
         }
         var number =
                 value.filter(JsonNode::isValueNode)
-                        .flatMap(node -> parser.apply(node.asText()))
+                        .flatMap(node -> parser.apply(node.asString("")))
                         .filter(n -> n.compareTo(BigDecimal.valueOf(min)) >= 0)
                         .filter(n -> n.compareTo(BigDecimal.valueOf(max)) <= 0);
         if (number.isEmpty()) {
@@ -252,7 +252,7 @@ public final class FieldReader {
     }
 
     public boolean isEmptyText(String field) {
-        return get(field).filter(value -> "".equals(value.textValue())).isPresent();
+        return get(field).filter(value -> "".equals(value.stringValue(null))).isPresent();
     }
 
     public boolean isMissingOrEmptyList(String field) {
@@ -369,7 +369,7 @@ public final class FieldReader {
     public Optional<String> secret(String field, int maxLength) {
         return get(field)
                 .filter(value -> {
-                    var text = value.asText();
+                    var text = value.asString("");
                     boolean isValid =
                             !text.isBlank()
                                     && text.length() <= maxLength
@@ -381,6 +381,6 @@ public final class FieldReader {
                     }
                     return isValid;
                 })
-                .map(JsonNode::asText);
+                .map(JsonNode::asString);
     }
 }

@@ -1,9 +1,9 @@
 package dev.belay.input;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Detects two mistakes in a submitted VM specification: the file is meant for another product, or
@@ -31,7 +31,7 @@ public final class ForeignFormatDetector {
                         .filter(entry -> entry.getKey().stream().allMatch(node::has))
                         // A "domain" field with a string value does not indicate a libvirt file. It
                         // belongs to Belay's own request to adopt a libvirt VM.
-                        .filter(_ -> !node.path("domain").isTextual())
+                        .filter(_ -> !node.path("domain").isString())
                         .map(Map.Entry::getValue)
                         .findFirst()
                         .or(() ->

@@ -1,50 +1,54 @@
 package dev.belay.input;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
-import com.fasterxml.jackson.annotation.PropertyAccessor;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.PropertyNamingStrategy;
-import com.fasterxml.jackson.databind.cfg.MapperConfig;
-import com.fasterxml.jackson.databind.introspect.AnnotatedClass;
-import com.fasterxml.jackson.databind.introspect.AnnotatedField;
-import com.fasterxml.jackson.databind.introspect.AnnotatedMethod;
-import com.fasterxml.jackson.databind.introspect.AnnotatedParameter;
-import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import dev.belay.model.WireNames;
 import java.util.Arrays;
 import java.util.stream.Stream;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.PropertyNamingStrategy;
+import tools.jackson.databind.cfg.MapperConfig;
+import tools.jackson.databind.introspect.AnnotatedClass;
+import tools.jackson.databind.introspect.AnnotatedField;
+import tools.jackson.databind.introspect.AnnotatedMethod;
+import tools.jackson.databind.introspect.AnnotatedParameter;
+import tools.jackson.databind.introspect.JacksonAnnotationIntrospector;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Creates all JSON mappers, so that every mapper honors {@code WireName}, the annotation that sets
  * the serialized name of a record component or enum constant.
  */
 public final class Mappers {
-    /**
-     * A mapper with Jackson's default settings, except for naming. It is shared, so never
-     * reconfigure it.
-     */
+    /** A mapper without further settings. */
     public static final ObjectMapper PLAIN = builder().build();
 
     private Mappers() {}
 
     public static JsonMapper.Builder builder() {
-        return JsonMapper.builder()
+        return builder(JsonFactory.builderWithJackson2Defaults().build());
+    }
+
+    /** Jackson 2's defaults keep the order and form of what released versions send and store. */
+    private static JsonMapper.Builder builder(JsonFactory factory) {
+        return JsonMapper.builder(factory)
+                .configureForJackson2()
                 .propertyNamingStrategy(new WireNaming())
                 .annotationIntrospector(new EnumWireNameIntrospector());
     }
 
-    /**
-     * Returns a builder for a mapper that supports {@code Optional} and ignores getter-like
-     * methods.
-     */
+    /** Returns a builder for a mapper that ignores getter-like methods. */
     public static JsonMapper.Builder fieldsOnlyBuilder() {
-        return builder()
-                .addModule(new Jdk8Module())
-                .visibility(PropertyAccessor.GETTER, Visibility.NONE)
-                .visibility(PropertyAccessor.IS_GETTER, Visibility.NONE)
-                .visibility(PropertyAccessor.FIELD, Visibility.ANY);
+        return fieldsOnlyBuilder(JsonFactory.builderWithJackson2Defaults().build());
+    }
+
+    public static JsonMapper.Builder fieldsOnlyBuilder(JsonFactory factory) {
+        return builder(factory)
+                .changeDefaultVisibility(visibility ->
+                        visibility
+                                .withGetterVisibility(Visibility.NONE)
+                                .withIsGetterVisibility(Visibility.NONE)
+                                .withFieldVisibility(Visibility.ANY));
     }
 
     private static final class WireNaming extends PropertyNamingStrategy {

@@ -1,9 +1,5 @@
 package dev.belay.input;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.TextDecoder.UnreadableInputException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -24,6 +20,10 @@ import org.yaml.snakeyaml.parser.ParserImpl;
 import org.yaml.snakeyaml.reader.ReaderException;
 import org.yaml.snakeyaml.reader.StreamReader;
 import org.yaml.snakeyaml.resolver.Resolver;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Parses YAML into JSON trees. Scalars stay strings, because the right type depends on the field:
@@ -67,7 +67,7 @@ final class YamlDocumentParser {
             var documents = new ArrayList<JsonNode>();
             while (composer.checkNode()) {
                 var document = new YamlDocumentParser().checkAndConvert(composer.getNode());
-                var typo = document.isTextual() ? YamlTypos.diagnoseDocument(normalized) : NO_TYPO;
+                var typo = document.isString() ? YamlTypos.diagnoseDocument(normalized) : NO_TYPO;
                 if (typo.isPresent()) {
                     throw new UnreadableInputException(typo.get());
                 }
@@ -102,7 +102,7 @@ final class YamlDocumentParser {
         return switch (node) {
             case ScalarNode scalar when isPlain(scalar) && scalar.getTag().equals(Tag.NULL) ->
                     NODE_FACTORY.nullNode();
-            case ScalarNode scalar -> NODE_FACTORY.textNode(scalarText(scalar));
+            case ScalarNode scalar -> NODE_FACTORY.stringNode(scalarText(scalar));
             case SequenceNode list -> {
                 var array = NODE_FACTORY.arrayNode();
                 for (var element : list.getValue()) {

@@ -1,11 +1,12 @@
 package dev.belay.job;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.decision.CopyComparison;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
+import java.io.IOException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * The field of a comparison's last {@link ProgressLine} that is meant for the cluster log, not the
@@ -25,7 +26,8 @@ public final class ComparisonField {
         return MAPPER.valueToTree(comparison);
     }
 
-    public static CopyComparison removeFrom(ProgressLine line) throws JsonProcessingException {
-        return MAPPER.treeToValue(line.result().remove(NAME), CopyComparison.class);
+    public static CopyComparison removeFrom(ProgressLine line) throws IOException {
+        return CheckedJson.read(
+                () -> MAPPER.treeToValue(line.result().remove(NAME), CopyComparison.class));
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.job;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.replica.DataChannel;
 import java.io.BufferedOutputStream;
@@ -101,10 +102,10 @@ public final class FileTransfer implements DataChannel {
     }
 
     public static Header parseHeader(String json) throws IOException {
-        var fields = Mappers.PLAIN.readTree(json);
+        var fields = CheckedJson.read(() -> Mappers.PLAIN.readTree(json));
         return new Header(
-                fields.path("fileName").asText(),
-                Optional.of(fields.path("bytes").asLong()).filter(bytes -> bytes >= 0));
+                fields.path("fileName").asString(""),
+                Optional.of(fields.path("bytes").asLong(0)).filter(bytes -> bytes >= 0));
     }
 
     /** Blocks while the receiver is behind, and throws once it has gone. */

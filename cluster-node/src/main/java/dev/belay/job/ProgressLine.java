@@ -1,14 +1,14 @@
 package dev.belay.job;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.model.ByteProgress;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * One update from a long-running job: its progress, a warning, or its outcome. Each update is sent
@@ -78,15 +78,15 @@ public record ProgressLine(
     }
 
     public String server() {
-        return result.path("server").asText();
+        return result.path("server").asString("");
     }
 
     public String backupDirectory() {
-        return result.path("folder").asText();
+        return result.path("folder").asString("");
     }
 
     public List<String> removedBackups() {
-        return result.path("removed").valueStream().map(JsonNode::asText).toList();
+        return result.path("removed").valueStream().map(item -> item.asString("")).toList();
     }
 
     public String summary() {
@@ -113,19 +113,21 @@ public record ProgressLine(
         return line.setAll(result).toString();
     }
 
-    public static ProgressLine parse(String json) throws JsonProcessingException {
+    public static ProgressLine parse(String json) throws IOException {
         var line =
-                JSON.readTree(json) instanceof ObjectNode object ? object : JSON.createObjectNode();
+                CheckedJson.read(() -> JSON.readTree(json)) instanceof ObjectNode object
+                        ? object
+                        : JSON.createObjectNode();
         return new ProgressLine(
-                line.path("done").asBoolean(),
-                line.path("percent").asInt(),
+                line.path("done").asBoolean(false),
+                line.path("percent").asInt(0),
                 Optional.ofNullable(line.get("bytes"))
                         .map(bytesDone ->
                                 new ByteProgress(
-                                        bytesDone.asLong(), line.path("totalBytes").asLong())),
-                Optional.ofNullable(line.get("waitingFor")).map(JsonNode::asText),
-                Optional.ofNullable(line.get("error")).map(JsonNode::asText),
-                Optional.ofNullable(line.get("warning")).map(JsonNode::asText),
+                                        bytesDone.asLong(0), line.path("totalBytes").asLong(0))),
+                Optional.ofNullable(line.get("waitingFor")).map(item -> item.asString("")),
+                Optional.ofNullable(line.get("error")).map(item -> item.asString("")),
+                Optional.ofNullable(line.get("warning")).map(item -> item.asString("")),
                 line.deepCopy().remove(COMMON_FIELDS));
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.VmName;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.TapNames;
@@ -21,6 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Reads the CPU, memory, disk and network counters of this server and its VMs. {@link #read} is a
@@ -135,11 +135,11 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                                     Files.readAllLines(procDirectory.resolve("status")), "VmRSS:"),
                             blockStats
                                     .valueStream()
-                                    .mapToLong(disk -> disk.at("/stats/rd_bytes").asLong())
+                                    .mapToLong(disk -> disk.at("/stats/rd_bytes").asLong(0))
                                     .sum(),
                             blockStats
                                     .valueStream()
-                                    .mapToLong(disk -> disk.at("/stats/wr_bytes").asLong())
+                                    .mapToLong(disk -> disk.at("/stats/wr_bytes").asLong(0))
                                     .sum(),
                             tapTraffic.sent(),
                             tapTraffic.received()));

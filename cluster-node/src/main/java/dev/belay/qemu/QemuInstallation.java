@@ -173,7 +173,7 @@ public final class QemuInstallation {
      * occurs when a QEMU process falls back to emulation.
      */
     void requireExpectedAccelerator(ReplicaId replicaId, PairQmp qmp) {
-        var usedAccelerator = qmp.run("query-accelerators").path("enabled").asText();
+        var usedAccelerator = qmp.run("query-accelerators").path("enabled").asString("");
         if (!usedAccelerator.equals(guestCpu().accelerator())) {
             throw new HypervisorException(
                     "%s is running with accelerator %s on %s, which now uses %s, so a second instance of the VM would not match. Stop and start the VM."

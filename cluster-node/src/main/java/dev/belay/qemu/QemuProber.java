@@ -309,10 +309,10 @@ final class QemuProber {
 
     private static String queryVersion(PairQmp qmp) {
         var version = qmp.run("query-version").path("qemu");
-        return version.path("major").asInt()
+        return version.path("major").asInt(0)
                 + "."
-                + version.path("minor").asInt()
+                + version.path("minor").asInt(0)
                 + "."
-                + version.path("micro").asInt();
+                + version.path("micro").asInt(0);
     }
 }

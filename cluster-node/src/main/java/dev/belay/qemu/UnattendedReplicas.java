@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
 import dev.belay.os.FutureFailures;
@@ -22,6 +21,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Finds and stops this server's VM processes while its node process is down. The next node process
@@ -117,6 +117,6 @@ public record UnattendedReplicas(Path runDir) {
                 .toCompletableFuture()
                 .join()
                 .path("running")
-                .asBoolean();
+                .asBoolean(false);
     }
 }

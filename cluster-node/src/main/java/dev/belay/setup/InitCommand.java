@@ -85,8 +85,8 @@ public final class InitCommand implements Callable<Integer> {
                 .map(joinInfo ->
                         "On the next machine, within an hour:  belay join %s %s"
                                 .formatted(
-                                        joinInfo.path("address").asText(),
-                                        joinInfo.path("token").asText()))
+                                        joinInfo.path("address").asString(""),
+                                        joinInfo.path("token").asString("")))
                 .orElse("The node is not responding yet. See: journalctl -u belay-node");
     }
 

@@ -200,7 +200,7 @@ public final class JoinCommand implements Callable<Integer> {
             }
             if (json.hasNonNull("detail") && json.hasNonNull("hint")) {
                 throw new SetupException(
-                        json.get("detail").asText() + " " + json.get("hint").asText());
+                        json.get("detail").asString("") + " " + json.get("hint").asString(""));
             }
             throw new SetupException(
                     "%s responded, but is not a Belay node that accepts join requests. Check the address"

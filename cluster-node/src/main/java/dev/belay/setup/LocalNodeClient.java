@@ -1,12 +1,12 @@
 package dev.belay.setup;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
 
 /** Calls the API of a local node that has just been started and may not be responding yet. */
 final class LocalNodeClient {

@@ -1,10 +1,10 @@
 package dev.belay.spec;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.backup.NamedTarget;
 import dev.belay.decision.backup.ScheduledJob;
 import dev.belay.http.Json;
 import dev.belay.model.OffsiteRepository;
+import tools.jackson.databind.JsonNode;
 
 /** Converts backup jobs and targets to the fields that users write. */
 public final class BackupSettings {

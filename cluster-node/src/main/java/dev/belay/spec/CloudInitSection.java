@@ -86,7 +86,7 @@ public record CloudInitSection(CloudInit cloudInit, CloudNetwork network) {
                         .oneOrMore(
                                 "dns",
                                 MAX_DNS_SERVERS,
-                                element -> Optional.of(element.node().asText()))
+                                element -> Optional.of(element.node().asString("")))
                         .stream()
                         .flatMap(text -> Stream.of(text.strip().split("[,\\s]+")))
                         .toList();

@@ -24,7 +24,7 @@ public final class DeviceReader {
                 SpecReader.MAX_DISKS + SpecReader.MAX_SATA_DEVICES,
                 element -> {
                     var name =
-                            Optional.of(element.node().asText())
+                            Optional.of(element.node().asString(""))
                                     .filter(SpecReader.DEVICE_NAME_PATTERN.asMatchPredicate());
                     if (name.isEmpty()) {
                         vmFields.addError(

@@ -2,8 +2,6 @@ package dev.belay.spec;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.http.Json;
 import dev.belay.input.FieldReader;
 import dev.belay.model.spec.Slots;
@@ -14,6 +12,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A difference between two specifications, or between the settings of two backup jobs or targets.
@@ -108,7 +108,7 @@ public record FieldChange(String field, Optional<String> from, Optional<String> 
     private static JsonNode byIdentity(JsonNode devices) {
         var result = Json.MAPPER.createObjectNode();
         for (var device : devices) {
-            result.set(device.path("name").asText(device.path("mac").asText()), device);
+            result.set(device.path("name").asString(device.path("mac").asString("")), device);
         }
         return result;
     }
@@ -118,9 +118,7 @@ public record FieldChange(String field, Optional<String> from, Optional<String> 
     }
 
     private static boolean isUnset(JsonNode value) {
-        return value.isMissingNode()
-                || value.isNull()
-                || (value.isContainerNode() && value.isEmpty());
+        return value.isMissingNode() || value.isNull() || (value.isContainer() && value.isEmpty());
     }
 
     private static Optional<String> display(String name, JsonNode value) {
@@ -145,6 +143,6 @@ public record FieldChange(String field, Optional<String> from, Optional<String> 
         }
         return value.isArray()
                 ? value.valueStream().map(element -> text(name, element)).collect(joining(", "))
-                : value.asText();
+                : value.asString("");
     }
 }

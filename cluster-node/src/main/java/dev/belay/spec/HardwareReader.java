@@ -78,7 +78,9 @@ final class HardwareReader {
                                 CpuFlags.ALL.size() + 1,
                                 element ->
                                         parseCpuFlag(
-                                                vmFields, element.field(), element.node().asText()))
+                                                vmFields,
+                                                element.field(),
+                                                element.node().asString("")))
                         : List.of(Hardware.AUTO);
         return Optional.of(
                 Stream.concat(

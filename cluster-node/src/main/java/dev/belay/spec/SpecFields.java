@@ -2,11 +2,6 @@ package dev.belay.spec;
 
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.SerializerProvider;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.ser.std.StdSerializer;
 import dev.belay.http.Json;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.VmName;
@@ -14,11 +9,15 @@ import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.Ipv6;
 import dev.belay.model.spec.Slots;
 import dev.belay.model.spec.VmSpec;
-import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.ser.std.StdSerializer;
 
 /**
  * Converts a {@link VmSpec} to the JSON format that users write. That format flattens nested
@@ -93,7 +92,7 @@ public final class SpecFields {
         }
         for (var name :
                 List.of("description", "tags", "after", "adopted", "bootOrder", "healthCheck")) {
-            if (!fields.path(name).isTextual() && fields.path(name).isEmpty()) {
+            if (!fields.path(name).isString() && fields.path(name).isEmpty()) {
                 fields.remove(name);
             }
         }
@@ -108,7 +107,7 @@ public final class SpecFields {
         }
         for (var flag : FLAGS_OMITTED_WHEN_FALSE) {
             for (var parent : fields.findParents(flag)) {
-                if (!parent.path(flag).asBoolean()) {
+                if (!parent.path(flag).asBoolean(false)) {
                     ((ObjectNode) parent).remove(flag);
                 }
             }
@@ -147,11 +146,11 @@ public final class SpecFields {
         }
 
         @Override
-        public void serialize(Optional<VmSpec> spec, JsonGenerator out, SerializerProvider provider)
-                throws IOException {
+        public void serialize(
+                Optional<VmSpec> spec, JsonGenerator out, SerializationContext context) {
             for (var field : spec.map(SpecFields::toJson).orElse(EMPTY_FIELDS).properties()) {
                 if (!field.getKey().equals("name")) {
-                    out.writeFieldName(field.getKey());
+                    out.writeName(field.getKey());
                     out.writeTree((JsonNode) field.getValue());
                 }
             }

@@ -1,6 +1,5 @@
 package dev.belay.spec;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.DocumentParser;
 import dev.belay.input.DocumentParser.Syntax;
 import dev.belay.input.FieldReader;
@@ -11,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Parses VM specifications from JSON or YAML. Unknown fields are rejected instead of ignored, and
@@ -96,7 +96,8 @@ public final class SpecParser {
             } catch (UnreadableInputException e) {
                 return new Malformed("list entry %d is invalid: %s".formatted(i + 1, e.reason()));
             }
-            var name = FieldReader.toDisplayText(entries.get(i).path("name").asText("#" + (i + 1)));
+            var name =
+                    FieldReader.toDisplayText(entries.get(i).path("name").asString("#" + (i + 1)));
             switch (SpecReader.read(entries.get(i))) {
                 case Parsed(var spec) -> specs.add(spec);
                 case InvalidFields(var vmErrors) ->

@@ -2,7 +2,6 @@ package dev.belay.spec;
 
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Amounts;
 import dev.belay.input.DocumentParser;
 import dev.belay.input.EnumChoice;
@@ -40,6 +39,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Reads and validates one VM specification. After an invalid field, the reader continues with a
@@ -252,7 +252,7 @@ public final class SpecReader {
                         return parseName(
                                 fields,
                                 element.field(),
-                                element.node().asText(),
+                                element.node().asString(""),
                                 ServerName::new,
                                 "");
                     }

@@ -47,7 +47,7 @@ final class SshKeys {
      * to the reader and returns empty.
      */
     static Optional<List<String>> read(FieldReader reader, FieldReader.Element element) {
-        var text = element.node().asText().replace("\uFEFF", "").strip();
+        var text = element.node().asString("").replace("\uFEFF", "").strip();
         var lines =
                 text.startsWith("---- BEGIN SSH2 PUBLIC KEY")
                         ? List.of(fromRfc4716(text))

@@ -72,7 +72,7 @@ public final class VmMetadataReader {
                         field,
                         MAX_LIST_ENTRIES,
                         element -> {
-                            var value = parse.apply(element.node().asText());
+                            var value = parse.apply(element.node().asString(""));
                             if (value.isEmpty()) {
                                 fields.addError(
                                         element.field(),
@@ -80,7 +80,7 @@ public final class VmMetadataReader {
                                                 .formatted(
                                                         expectedFormat,
                                                         FieldReader.toDisplayText(
-                                                                element.node().asText())));
+                                                                element.node().asString(""))));
                             }
                             return value;
                         })

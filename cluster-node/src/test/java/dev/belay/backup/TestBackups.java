@@ -2,7 +2,6 @@ package dev.belay.backup;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.input.Mappers;
 import dev.belay.model.BackupContext;
@@ -18,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Writes small backups of the VM "web" to a target directory, with the same steps that a server

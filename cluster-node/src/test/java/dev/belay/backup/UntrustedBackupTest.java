@@ -120,9 +120,9 @@ class UntrustedBackupTest {
         var disk = backup.specWithImagePaths(savedSpec, backup.path()).at("/disks/0");
         Files.delete(backup.path().resolve(BackupDirectory.MANIFEST_FILE));
 
-        assertThat(disk.path("format").asText()).isEqualTo("qcow2");
-        assertThat(Path.of(disk.path("image").asText())).isEqualTo(image);
-        assertThat(BackupImage.isInBackup(disk.path("image").asText())).isTrue();
+        assertThat(disk.path("format").asString()).isEqualTo("qcow2");
+        assertThat(Path.of(disk.path("image").asString())).isEqualTo(image);
+        assertThat(BackupImage.isInBackup(disk.path("image").asString())).isTrue();
         assertThat(BackupImage.isInBackup("/backup/web-20261223-031500/root.qcow2")).isTrue();
         assertThat(BackupImage.isInBackup(image.toString())).isFalse();
     }

@@ -2,13 +2,13 @@ package dev.belay.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.backup.TestBackups;
 import dev.belay.cli.access.LoginCommand;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.TestNode;
+import dev.belay.input.Mappers;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -722,7 +722,7 @@ class CliTest {
                                 Map.of("name", "a", "api", "http://127.0.0.1:" + closedPort()),
                                 Map.of("name", "b", "api", node.uri().toString())));
         Files.writeString(
-                directory.resolve("small/lab.json"), new ObjectMapper().writeValueAsString(lab));
+                directory.resolve("small/lab.json"), Mappers.PLAIN.writeValueAsString(lab));
 
         assertThat(belay("server --lab small list")).isZero();
         assertThat(belay("vm list --lab small")).isZero();
@@ -776,7 +776,7 @@ class CliTest {
                             .toList();
             Files.writeString(
                     directory.resolve("cut/lab.json"),
-                    new ObjectMapper().writeValueAsString(Map.of("nodes", nodes)));
+                    Mappers.PLAIN.writeValueAsString(Map.of("nodes", nodes)));
 
             assertThat(belay("vm show web --lab cut --json")).isZero();
             assertThat(out()).contains("\"state\":\"Stopped\"");

@@ -2,8 +2,7 @@ package dev.belay.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -16,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Runs {@code belay doctor} against the machine that executes the tests. In the JSON output, {@code
@@ -44,10 +44,10 @@ class DoctorCommandTest {
     }
 
     private JsonNode findingFor(String subject) throws IOException {
-        return new ObjectMapper()
+        return Mappers.PLAIN
                 .readTree(out.toString())
                 .valueStream()
-                .filter(finding -> finding.path("about").asText().equals(subject))
+                .filter(finding -> finding.path("about").asString().equals(subject))
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("no finding for " + subject + " in " + out));
     }
@@ -58,10 +58,10 @@ class DoctorCommandTest {
             var configFile = writeConfig("belay.http.port = " + portBlocker.getLocalPort());
 
             assertThat(runDoctor("--json", "--config", configFile)).isEqualTo(1);
-            assertThat(findingFor("configuration").path("verdict").asText()).isEqualTo("good");
-            assertThat(findingFor("port " + portBlocker.getLocalPort()).path("verdict").asText())
+            assertThat(findingFor("configuration").path("verdict").asString()).isEqualTo("good");
+            assertThat(findingFor("port " + portBlocker.getLocalPort()).path("verdict").asString())
                     .isEqualTo("bad");
-            assertThat(findingFor("disk " + directory + "/data/of/alpha").path("fact").asText())
+            assertThat(findingFor("disk " + directory + "/data/of/alpha").path("fact").asString())
                     .contains("synchronous write");
         }
         try (var files = Files.list(directory)) {

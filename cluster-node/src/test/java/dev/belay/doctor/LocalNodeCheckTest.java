@@ -2,10 +2,10 @@ package dev.belay.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.admin.Readiness;
 import dev.belay.doctor.Finding.Verdict;
 import dev.belay.http.TestNode;
+import dev.belay.input.Mappers;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.time.Duration;
@@ -68,13 +68,13 @@ class LocalNodeCheckTest {
     @Test
     void readsQemuVersionAndLockstepSupport() {
         var status = newCheck().nodeStatus().orElseThrow();
-        assertThat(status.path("qemu").asText()).isEqualTo("11.1.3");
+        assertThat(status.path("qemu").asString()).isEqualTo("11.1.3");
         assertThat(LockstepCheck.evaluateNodeStatus(status).verdict()).isEqualTo(Verdict.GOOD);
     }
 
     @Test
     void includesNodeExplanationWhenLockstepIsUnavailable() throws IOException {
-        var mapper = new ObjectMapper();
+        var mapper = Mappers.PLAIN;
         var finding =
                 LockstepCheck.evaluateNodeStatus(
                         mapper.readTree(

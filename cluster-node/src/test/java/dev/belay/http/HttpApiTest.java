@@ -3,7 +3,6 @@ package dev.belay.http;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.admin.Readiness;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.FencingProof;
@@ -30,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the HTTP API against a fake cluster. In responses, the state "Raising" means syncing,
@@ -50,8 +50,9 @@ class HttpApiTest {
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.raw().headers().firstValue("Location")).hasValue("/api/v1/vms/web");
-        assertThat(response.body().path("name").asText()).isEqualTo("web");
-        assertThat(node.get("/api/v1/vms/web").body().path("state").asText()).isEqualTo("Running");
+        assertThat(response.body().path("name").asString()).isEqualTo("web");
+        assertThat(node.get("/api/v1/vms/web").body().path("state").asString())
+                .isEqualTo("Running");
     }
 
     @Test
@@ -71,10 +72,10 @@ class HttpApiTest {
                         "POST", "/api/v1/vms?start=false", "application/yaml; charset=utf-8", yaml);
 
         assertThat(response.status()).isEqualTo(201);
-        assertThat(response.body().path("state").asText()).isEqualTo("Stopped");
-        assertThat(response.body().path("desired").asText()).isEqualTo("STOPPED");
-        assertThat(response.body().at("/disks/0/format").asText()).isEqualTo("qcow2");
-        assertThat(response.body().at("/nics/0/mac").asText()).isEqualTo("52:54:00:12:34:56");
+        assertThat(response.body().path("state").asString()).isEqualTo("Stopped");
+        assertThat(response.body().path("desired").asString()).isEqualTo("STOPPED");
+        assertThat(response.body().at("/disks/0/format").asString()).isEqualTo("qcow2");
+        assertThat(response.body().at("/nics/0/mac").asString()).isEqualTo("52:54:00:12:34:56");
     }
 
     @Test
@@ -125,7 +126,7 @@ class HttpApiTest {
                         "nics",
                         "warnings");
         assertThat(body.path("primary").isNull()).isTrue();
-        assertThat(body.path("address").asText()).isEqualTo("192.0.2.7");
+        assertThat(body.path("address").asString()).isEqualTo("192.0.2.7");
         assertThat(body.path("epoch").asLong()).isZero();
         assertThat(body.path("placement").toString())
                 .isEqualTo("{\"only\":[],\"prefer\":[],\"avoid\":[]}");
@@ -138,7 +139,7 @@ class HttpApiTest {
 
         var body = node.get("/api/v1/vms").body();
 
-        assertThat(body.findValuesAsText("name")).containsExactly("db", "web");
+        assertThat(body.findValuesAsString("name")).containsExactly("db", "web");
     }
 
     @Test
@@ -155,9 +156,9 @@ class HttpApiTest {
                 List.of(
                         node.get("/api/v1/vms/web").body(),
                         node.get("/api/v1/vms").body().path(0))) {
-            assertThat(vm.path("state").asText()).isEqualTo("Starting");
+            assertThat(vm.path("state").asString()).isEqualTo("Starting");
             assertThat(vm.path("turn").asInt()).isEqualTo(3);
-            assertThat(vm.path("explanation").asText()).contains("position 3");
+            assertThat(vm.path("explanation").asString()).contains("position 3");
         }
     }
 
@@ -166,14 +167,14 @@ class HttpApiTest {
         node.createVm("web");
 
         assertThat(node.post("/api/v1/vms/web/stop").status()).isEqualTo(202);
-        assertThat(node.post("/api/v1/vms/web/start").body().path("primary").asText())
+        assertThat(node.post("/api/v1/vms/web/start").body().path("primary").asString())
                 .isEqualTo("alpha");
-        assertThat(node.post("/api/v1/vms/web/stop?kill=true").body().path("state").asText())
+        assertThat(node.post("/api/v1/vms/web/stop?kill=true").body().path("state").asString())
                 .isEqualTo("Stopped");
         var response = node.send("DELETE", "/api/v1/vms/web", "", "");
 
         assertThat(response.status()).isEqualTo(202);
-        assertThat(response.body().path("state").asText()).isEqualTo("Absent");
+        assertThat(response.body().path("state").asString()).isEqualTo("Absent");
         assertThat(node.cluster.vmRequests)
                 .contains(
                         new VmInput.Stop(false), new VmInput.Stop(true), new VmInput.Delete(false));
@@ -187,10 +188,10 @@ class HttpApiTest {
         var response = node.post("/api/v1/vms/web/protect?level=system");
         assertThat(response.status()).isEqualTo(202);
         var vm = node.get("/api/v1/vms/web").body();
-        assertThat(vm.path("level").asText()).isEqualTo("SYSTEM");
-        assertThat(vm.path("state").asText()).isEqualTo("Lockstep");
-        assertThat(vm.path("primary").asText()).isEqualTo("alpha");
-        assertThat(vm.path("secondary").asText()).isEqualTo("beta");
+        assertThat(vm.path("level").asString()).isEqualTo("SYSTEM");
+        assertThat(vm.path("state").asString()).isEqualTo("Lockstep");
+        assertThat(vm.path("primary").asString()).isEqualTo("alpha");
+        assertThat(vm.path("secondary").asString()).isEqualTo("beta");
         assertThat(vm.path("progress").isNull()).isTrue();
         assertThat(node.get("/api/v1/servers/beta").body().path("secondaries").toString())
                 .isEqualTo("[\"web\"]");
@@ -199,8 +200,8 @@ class HttpApiTest {
         assertThat(node.post("/api/v1/vms/web/switchover").status()).isEqualTo(202);
         node.cluster.deliver(WEB, new VmInput.BackOffElapsed(new Epoch(2)));
         vm = node.get("/api/v1/vms/web").body();
-        assertThat(vm.path("primary").asText()).isEqualTo("beta");
-        assertThat(vm.path("secondary").asText()).isEqualTo("alpha");
+        assertThat(vm.path("primary").asString()).isEqualTo("beta");
+        assertThat(vm.path("secondary").asString()).isEqualTo("alpha");
         assertThat(vm.path("failovers").asInt())
                 .as("a switchover does not count as a failover")
                 .isZero();
@@ -209,7 +210,7 @@ class HttpApiTest {
 
         assertThat(node.post("/api/v1/vms/web/protect?level=restart").status()).isEqualTo(202);
         vm = node.get("/api/v1/vms/web").body();
-        assertThat(vm.path("state").asText()).isEqualTo("Running");
+        assertThat(vm.path("state").asString()).isEqualTo("Running");
         assertThat(vm.path("secondary").isNull()).isTrue();
         assertProblem(node.post("/api/v1/vms/web/switchover"), 409, "conflict", "two servers");
     }
@@ -224,7 +225,7 @@ class HttpApiTest {
 
         var vm = node.get("/api/v1/vms/web").body();
 
-        assertThat(vm.path("state").asText()).isEqualTo("Raising");
+        assertThat(vm.path("state").asString()).isEqualTo("Raising");
         assertThat(vm.path("progress").toString())
                 .isEqualTo("{\"stage\":\"DISKS\",\"percent\":0,\"secondsLeft\":null}");
 
@@ -232,12 +233,12 @@ class HttpApiTest {
                 new ProgressEstimates(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
-        assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "lockstep");
+        assertThat(vm.path("explanation").asString()).contains(" 0%", "4 minutes", "lockstep");
 
         node.cluster.vmTransfers = Map.of(WEB, TransferProgress.of(20L << 30, 8L << 40));
         vm = node.get("/api/v1/vms").body().path(0);
         assertThat(vm.at("/transfer/totalBytes").asLong()).isEqualTo(8L << 40);
-        assertThat(vm.path("explanation").asText()).contains("20.0 GiB of 8192.0 GiB");
+        assertThat(vm.path("explanation").asString()).contains("20.0 GiB of 8192.0 GiB");
     }
 
     @ParameterizedTest
@@ -250,7 +251,8 @@ class HttpApiTest {
                 "invalid-parameter",
                 "level",
                 "one of restart, component, system");
-        assertThat(node.get("/api/v1/vms/web").body().path("level").asText()).isEqualTo("RESTART");
+        assertThat(node.get("/api/v1/vms/web").body().path("level").asString())
+                .isEqualTo("RESTART");
     }
 
     @Test
@@ -279,7 +281,7 @@ class HttpApiTest {
         assertThat(ongoingFailovers.at("/0/endedAt").isNull()).isTrue();
         assertThat(ongoingFailovers.at("/0/totalMs").isNull()).isTrue();
         var vm = node.get("/api/v1/vms/web").body();
-        assertThat(vm.path("state").asText()).isEqualTo("FailingOver");
+        assertThat(vm.path("state").asString()).isEqualTo("FailingOver");
         assertThat(vm.path("primary").isNull()).isTrue();
 
         var proof = new FencingProof(FencingProof.Kind.LEASE, "waited 5 s", FakeCluster.START_TIME);
@@ -298,15 +300,15 @@ class HttpApiTest {
                         "steps",
                         "planned",
                         "guest");
-        assertThat(report.path("from").asText()).isEqualTo("alpha");
+        assertThat(report.path("from").asString()).isEqualTo("alpha");
         assertThat(report.path("totalMs").asLong()).isPositive();
         var firstStep = report.at("/steps/0");
         assertThat(fieldNames(firstStep))
                 .containsExactly("at", "afterMs", "where", "what", "tookMs");
-        assertThat(firstStep.path("what").asText()).contains("no heartbeat from alpha");
+        assertThat(firstStep.path("what").asString()).contains("no heartbeat from alpha");
         assertThat(firstStep.path("afterMs").asLong()).isZero();
         assertThat(firstStep.path("tookMs").isNull()).isTrue();
-        assertThat(report.path("steps").findValuesAsText("tookMs")).contains("42");
+        assertThat(report.path("steps").findValuesAsString("tookMs")).contains("42");
         assertThat(node.get("/api/v1/vms/web").body().path("failovers").asInt()).isEqualTo(1);
     }
 
@@ -335,12 +337,12 @@ class HttpApiTest {
                 "application/json",
                 TestNode.validVmSpec("web").replaceFirst("\\{", "{\"guestAgent\": true, "));
         node.post("/api/v1/vms/web/protect?level=system");
-        var initialExplanation = node.get("/api/v1/vms/web").body().path("explanation").asText();
+        var initialExplanation = node.get("/api/v1/vms/web").body().path("explanation").asString();
         assertThat(initialExplanation).doesNotContain("clock");
 
         node.cluster.clockLag = Optional.of(Duration.ofMillis(12_500));
 
-        assertThat(node.get("/api/v1/vms/web").body().path("explanation").asText())
+        assertThat(node.get("/api/v1/vms/web").body().path("explanation").asString())
                 .startsWith(initialExplanation)
                 .contains("lost at least 12 s", "qemu-guest-agent");
     }
@@ -349,18 +351,18 @@ class HttpApiTest {
     void listsServersAndWitnesses() {
         var servers = node.get("/api/v1/servers").body();
 
-        assertThat(servers.findValuesAsText("name")).containsExactly("alpha", "beta", "gamma");
+        assertThat(servers.findValuesAsString("name")).containsExactly("alpha", "beta", "gamma");
         var alpha = node.get("/api/v1/servers/alpha").body();
         assertThat(alpha.path("incarnation").asLong()).isEqualTo(1);
         assertThat(alpha.path("memoryMiB").asInt()).isEqualTo(1024);
         assertThat(alpha.path("reservedMiB").asInt()).isEqualTo(128);
-        assertThat(alpha.path("qemu").asText()).isEqualTo("11.1.3");
-        assertThat(alpha.path("machine").asText()).isEqualTo("pc-i440fx-11.1");
+        assertThat(alpha.path("qemu").asString()).isEqualTo("11.1.3");
+        assertThat(alpha.path("machine").asString()).isEqualTo("pc-i440fx-11.1");
         assertThat(alpha.path("lockstep").asBoolean()).isTrue();
         assertThat(alpha.path("vms").toString()).isEqualTo("[\"web\"]");
         assertThat(servers.path(2).path("memoryMiB").isNull()).isTrue();
         assertThat(servers.path(2).path("qemu").isNull()).isTrue();
-        assertThat(servers.findValuesAsText("explanation")).noneMatch(String::isBlank);
+        assertThat(servers.findValuesAsString("explanation")).noneMatch(String::isBlank);
         assertProblem(node.get("/api/v1/servers/delta"), 404, "server-not-found");
     }
 
@@ -384,9 +386,9 @@ class HttpApiTest {
         node.cluster.failAlphaUplink();
 
         var alpha = node.get("/api/v1/servers/alpha").body();
-        assertThat(alpha.path("health").asText()).isEqualTo("FAILED");
-        assertThat(alpha.at("/components/0/why").asText()).isEqualTo("eth0 has no carrier");
-        assertThat(alpha.path("explanation").asText())
+        assertThat(alpha.path("health").asString()).isEqualTo("FAILED");
+        assertThat(alpha.at("/components/0/why").asString()).isEqualTo("eth0 has no carrier");
+        assertThat(alpha.path("explanation").asString())
                 .contains("uplink", "br0", "failed", "eth0 has no carrier");
         assertThat(node.get("/api/v1/metrics").raw().body())
                 .contains(
@@ -405,13 +407,13 @@ class HttpApiTest {
         var firstEvent = page.at("/events/0");
         assertThat(fieldNames(firstEvent))
                 .containsExactly("offset", "entity", "kind", "name", "sequenceNr", "at", "event");
-        assertThat(firstEvent.path("entity").asText()).isEqualTo("vm|web");
-        assertThat(firstEvent.path("kind").asText()).isEqualTo("vm");
-        assertThat(firstEvent.path("name").asText()).isEqualTo("web");
-        assertThat(firstEvent.at("/event/type").asText()).isEqualTo("VmCreated");
-        assertThat(firstEvent.at("/event/spec/name").asText()).isEqualTo("web");
+        assertThat(firstEvent.path("entity").asString()).isEqualTo("vm|web");
+        assertThat(firstEvent.path("kind").asString()).isEqualTo("vm");
+        assertThat(firstEvent.path("name").asString()).isEqualTo("web");
+        assertThat(firstEvent.at("/event/type").asString()).isEqualTo("VmCreated");
+        assertThat(firstEvent.at("/event/spec/name").asString()).isEqualTo("web");
         assertThat(firstEvent.at("/event/spec").has("pinned")).isFalse();
-        assertThat(firstEvent.path("at").asText()).startsWith("2026-11-01T12:00");
+        assertThat(firstEvent.path("at").asString()).startsWith("2026-11-01T12:00");
         var filteredPage = node.get("/api/v1/events?name=db&max=2").body();
         assertThat(filteredPage.path("events")).isEmpty();
         assertThat(filteredPage.path("next").asLong()).isEqualTo(3);
@@ -434,7 +436,7 @@ class HttpApiTest {
         assertProblem(response, 503, "not-ready", "no journal leader");
         assertThat(response.body().path("ready").asBoolean(true)).isFalse();
         assertThat(response.body().path("journalLeader").isNull()).isTrue();
-        assertThat(response.body().path("node").asText()).isEqualTo("alpha");
+        assertThat(response.body().path("node").asString()).isEqualTo("alpha");
     }
 
     @Test
@@ -520,8 +522,8 @@ class HttpApiTest {
         var response = postVmSpec(specWithMemory(1024));
 
         assertThat(response.status()).isEqualTo(201);
-        assertThat(response.body().path("state").asText()).isEqualTo("Waiting");
-        assertThat(response.body().path("explanation").asText()).contains("896 MiB", "1024 MiB");
+        assertThat(response.body().path("state").asString()).isEqualTo("Waiting");
+        assertThat(response.body().path("explanation").asString()).contains("896 MiB", "1024 MiB");
     }
 
     @Test
@@ -594,7 +596,7 @@ class HttpApiTest {
         node.cluster.isUnresponsive = true;
         var response = node.post("/api/v1/vms/web/stop");
         assertProblem(response, 503, "outcome-unknown", "may or may not");
-        assertThat(response.body().path("hint").asText()).contains("/api/v1/vms/web", "safe");
+        assertThat(response.body().path("hint").asString()).contains("/api/v1/vms/web", "safe");
         assertThat(response.body().path("safeToRepeat").asBoolean()).isTrue();
         assertProblem(node.get("/api/v1/vms/web"), 503, "not-answering", "Nothing was changed");
 
@@ -617,7 +619,7 @@ class HttpApiTest {
         var response = node.post("/api/v1/vms/web/stop");
 
         assertThat(response.status()).isEqualTo(202);
-        assertThat(response.body().path("desired").asText()).isEqualTo("STOPPED");
+        assertThat(response.body().path("desired").asString()).isEqualTo("STOPPED");
         assertThat(node.cluster.vmRequests).containsExactly(new VmInput.Stop(false));
     }
 
@@ -671,7 +673,8 @@ class HttpApiTest {
         var response = node.get(path);
 
         assertProblem(response, 404, "unknown-path");
-        assertThat(response.body().path("hint").asText()).contains("/api/v1/vms", "/api/v1/images");
+        assertThat(response.body().path("hint").asString())
+                .contains("/api/v1/vms", "/api/v1/images");
     }
 
     @ParameterizedTest

@@ -2,13 +2,10 @@ package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.networknt.schema.Schema;
 import com.networknt.schema.SchemaRegistry;
 import com.networknt.schema.SpecificationVersion;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.http.HttpResponse;
@@ -17,6 +14,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * Validates responses strictly against the OpenAPI document. The path, status and content type must
@@ -50,10 +50,10 @@ final class OpenApiDocument {
     private static void convertToStrictJsonSchema(JsonNode schema) {
         if (schema instanceof ObjectNode object) {
             if (schema.path("nullable").isBoolean()) {
-                assertThat(schema.path("type").isTextual())
+                assertThat(schema.path("type").isString())
                         .as("a nullable schema must declare its type: %s", schema)
                         .isTrue();
-                var type = schema.path("type").asText();
+                var type = schema.path("type").asString();
                 object.putArray("type").add(type).add("null");
                 object.remove("nullable");
             }
@@ -83,7 +83,7 @@ final class OpenApiDocument {
                 .contains(contentType);
         if (contentType.endsWith("json")) {
             var schema = documentedContent.path(contentType).path("schema");
-            assertThat(validatorFor(schema).validate(new ObjectMapper().readTree(response.body())))
+            assertThat(validatorFor(schema).validate(Mappers.PLAIN.readTree(response.body())))
                     .as(description)
                     .isEmpty();
         }
@@ -94,10 +94,10 @@ final class OpenApiDocument {
         return validators.computeIfAbsent(
                 schema,
                 _ -> {
-                    var root = new ObjectMapper().createObjectNode();
+                    var root = Mappers.PLAIN.createObjectNode();
                     root.putArray("allOf").add(schema);
                     return schemaRegistry.getSchema(
-                            root.<ObjectNode>set("components", document.path("components")));
+                            root.set("components", document.path("components")));
                 });
     }
 
@@ -117,7 +117,7 @@ final class OpenApiDocument {
     }
 
     private JsonNode resolve(JsonNode response) {
-        return response.has("$ref") ? resolve(response.path("$ref").asText()) : response;
+        return response.has("$ref") ? resolve(response.path("$ref").asString()) : response;
     }
 
     private JsonNode resolve(String reference) {

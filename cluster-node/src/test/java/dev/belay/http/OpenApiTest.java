@@ -2,8 +2,6 @@ package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.admin.Readiness;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.backup.BackupPlan;
@@ -72,6 +70,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /** Checks that the OpenAPI document matches the code. */
 class OpenApiTest {
@@ -140,7 +140,7 @@ class OpenApiTest {
             var response = node.send(operation.method(), path, "", "");
 
             assertThat(response.status()).as("%s", operation).isBetween(400, 499);
-            assertThat(response.body().path("type").asText())
+            assertThat(response.body().path("type").asString())
                     .as("%s", operation)
                     .isNotEqualTo("urn:belay:problem:unknown-path")
                     .isNotEqualTo("urn:belay:problem:method-not-allowed");
@@ -289,7 +289,7 @@ class OpenApiTest {
 
     /** Follows the property's {@code $ref}, if it has one. */
     private boolean isNullable(JsonNode property) {
-        var reference = property.at("/allOf/0/$ref").asText();
+        var reference = property.at("/allOf/0/$ref").asString();
         return (reference.isEmpty() ? property : document.at(reference.substring(1)))
                 .path("nullable")
                 .asBoolean();
@@ -351,9 +351,9 @@ class OpenApiTest {
                 .map(reference ->
                         document.at(
                                 reference
-                                        .asText()
-                                        .substring(Math.min(1, reference.asText().length()))))
-                .map(response -> response.path("description").asText())
+                                        .asString()
+                                        .substring(Math.min(1, reference.asString().length()))))
+                .map(response -> response.path("description").asString())
                 .anyMatch(text -> text.matches(".*\\b" + code.id() + "\\b.*"));
     }
 
@@ -378,7 +378,7 @@ class OpenApiTest {
     private static List<String> textValues(JsonNode list) {
         return StreamSupport.stream(list.spliterator(), false)
                 .filter(value -> !value.isNull())
-                .map(JsonNode::asText)
+                .map(JsonNode::asString)
                 .toList();
     }
 

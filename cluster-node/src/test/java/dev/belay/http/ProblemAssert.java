@@ -11,18 +11,18 @@ public final class ProblemAssert {
 
     public static void assertProblem(
             Response response, int status, String code, String... detailFragments) {
-        assertThat(response.body().path("type").asText())
+        assertThat(response.body().path("type").asString())
                 .as("%s", response.body())
                 .isEqualTo("urn:belay:problem:" + code);
         assertThat(response.status()).isEqualTo(status);
         assertThat(response.contentType()).startsWith("application/problem+json");
         assertThat(response.body().path("status").asInt()).isEqualTo(status);
         for (var field : new String[] {"title", "detail", "hint"}) {
-            assertThat(response.body().path(field).asText()).as(field).isNotBlank();
+            assertThat(response.body().path(field).asString()).as(field).isNotBlank();
         }
-        assertThat(response.body().path("instance").asText())
+        assertThat(response.body().path("instance").asString())
                 .isEqualTo(response.raw().uri().getRawPath());
-        assertThat(response.body().path("detail").asText())
+        assertThat(response.body().path("detail").asString())
                 .satisfies(text ->
                         List.of(detailFragments)
                                 .forEach(fragment -> assertThat(text).contains(fragment)));

@@ -1,13 +1,12 @@
 package dev.belay.http;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
 import dev.belay.feature.access.Secrets;
+import dev.belay.input.Mappers;
 import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,13 +21,15 @@ import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Runs the real HTTP API with a node's settings on a free loopback port, backed by a fake cluster.
  * {@link #send} validates every response against the OpenAPI document.
  */
 public final class TestNode implements AutoCloseable {
-    private static final ObjectMapper MAPPER = new ObjectMapper();
+    private static final ObjectMapper MAPPER = Mappers.PLAIN;
     static final ApiLimits LIMITS =
             new ApiLimits(
                     Duration.ofMillis(500),

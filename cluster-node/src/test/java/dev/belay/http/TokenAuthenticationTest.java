@@ -2,8 +2,7 @@ package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -27,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests token authentication for local and remote clients. Remote addresses are simulated by
@@ -86,7 +86,7 @@ class TokenAuthenticationTest {
                         .toStrict(Duration.ofSeconds(5).toMillis(), SYSTEM)
                         .toCompletableFuture()
                         .join();
-        return new ObjectMapper().readTree(((HttpEntity.Strict) entity).getData().utf8String());
+        return Mappers.PLAIN.readTree(((HttpEntity.Strict) entity).getData().utf8String());
     }
 
     @ParameterizedTest
@@ -145,9 +145,9 @@ class TokenAuthenticationTest {
         assertThat(response.status().intValue()).isEqualTo(401);
         assertThat(response.getHeader("WWW-Authenticate").orElseThrow().value())
                 .isEqualTo("Bearer");
-        assertThat(body(response).path("type").asText())
+        assertThat(body(response).path("type").asString())
                 .isEqualTo("urn:belay:problem:unauthorized");
-        assertThat(body(response).path("hint").asText()).contains("--token-file", "Bearer");
+        assertThat(body(response).path("hint").asString()).contains("--token-file", "Bearer");
         assertThat(cluster.vms()).isEmpty();
         assertThat(send(createRequest, REMOTE_ADDRESS, "Bearer " + TOKEN).status().intValue())
                 .isEqualTo(201);

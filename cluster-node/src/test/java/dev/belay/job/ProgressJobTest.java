@@ -3,7 +3,6 @@ package dev.belay.job;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -64,7 +63,7 @@ class ProgressJobTest {
                 "{'done':false,'error':'full'}",
                 "{'done':true,'warning':'old','specification':{'disks':[],'kernel':null}}"
             })
-    void relaysLinesFromOtherNodesUnchanged(String line) throws JsonProcessingException {
+    void relaysLinesFromOtherNodesUnchanged(String line) throws Exception {
         var json = line.replace('\'', '"');
 
         assertThat(ProgressLine.parse(json).toJson()).isEqualTo(json);

@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
@@ -15,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** Starts a real QEMU without a guest OS, and connects to its QMP control socket. */
 public final class BareQemu implements AutoCloseable {

@@ -1,8 +1,8 @@
 package dev.belay.qemu;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQmp;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Injects I/O errors into a VM's disk by inserting a {@code blkdebug} block node in the QEMU

@@ -188,7 +188,7 @@ final class KvmScenarios {
     }
 
     private void assertConfinedKvm(QemuLab server, int epoch) throws IOException {
-        assertThat(lab.qmp(server, epoch).run("query-accelerators").path("enabled").asText())
+        assertThat(lab.qmp(server, epoch).run("query-accelerators").path("enabled").asString())
                 .isEqualTo("kvm");
         RealConfinementTest.assertConfined(lab.qemuProcess(server, epoch));
     }

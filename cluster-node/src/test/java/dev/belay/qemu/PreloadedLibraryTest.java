@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -118,7 +118,7 @@ class PreloadedLibraryTest {
 
     private static List<Long> holeLengths(String preloadedLibraries, Path image)
             throws IOException {
-        return new ObjectMapper()
+        return Mappers.PLAIN
                 .readTree(runQemuImg(preloadedLibraries, "map", "--output=json", image).output())
                 .valueStream()
                 .filter(range -> !range.path("data").asBoolean())

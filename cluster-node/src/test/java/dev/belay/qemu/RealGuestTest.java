@@ -4,7 +4,6 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.ReplicaId;
@@ -32,6 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests how a real guest shuts down and how it survives a full disk. These tests need root and the
@@ -122,7 +122,7 @@ class RealGuestTest {
                 .until(() ->
                         awaitResult(qmp.execute("query-status", TIMEOUT))
                                 .path("status")
-                                .asText()
+                                .asString()
                                 .equals("shutdown"));
         qmp.close();
 

@@ -122,7 +122,7 @@ class RealHotplugTest {
             qmp.run("system_reset");
             await().until(() ->
                     !qmp.run("qom-list", QmpClient.arguments().put("path", "/machine/peripheral"))
-                            .findValuesAsText("name")
+                            .findValuesAsString("name")
                             .contains("vblk1"));
             Files.delete(files.hotplugResult());
             lab.a.simulateNodeRestart();

@@ -494,7 +494,8 @@ class RealPairTest {
      * take over.
      */
     private void disconnectPair() throws Exception {
-        lab.qmp(lab.b, 2).yank(connection -> connection.path("type").asText().equals("migration"));
+        lab.qmp(lab.b, 2)
+                .yank(connection -> connection.path("type").asString().equals("migration"));
         awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
         awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
         Awaitility.await()
@@ -780,7 +781,7 @@ class RealPairTest {
                 .run("query-named-block-nodes")
                 .valueStream()
                 .filter(blockNode -> blockNode.at("/cache/no-flush").asBoolean())
-                .map(blockNode -> blockNode.path("node-name").asText())
+                .map(blockNode -> blockNode.path("node-name").asString())
                 .toList();
     }
 

@@ -1,9 +1,9 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.Consumer;
+import tools.jackson.databind.JsonNode;
 
 /** The part of the demo that pulls a cluster cable under a lockstep VM. */
 record CableDemo(Lab lab, Consumer<String> output) {
@@ -14,8 +14,8 @@ record CableDemo(Lab lab, Consumer<String> output) {
         lab.awaitLockstep(guest.name(), TIMEOUT);
         Demo.await("both links", TIMEOUT, POLL_MILLIS, () -> linkStates().equals(Set.of("UP")));
         var before = status(guest);
-        var primary = before.path("primary").asText();
-        var secondary = before.path("secondary").asText();
+        var primary = before.path("primary").asString("");
+        var secondary = before.path("secondary").asString("");
         int link = lab.linkInUse(primary, secondary);
         output.accept("");
         output.accept(
@@ -37,8 +37,8 @@ record CableDemo(Lab lab, Consumer<String> output) {
                     "Traffic moved to link %d. Failovers: %d. Slowest reply: %d ms."
                             .formatted(
                                     lab.linkInUse(primary, secondary),
-                                    status(guest).path("failovers").asInt()
-                                            - before.path("failovers").asInt(),
+                                    status(guest).path("failovers").asInt(0)
+                                            - before.path("failovers").asInt(0),
                                     stats.longestWait().toMillis()));
         } finally {
             lab.healLink(primary, link);
@@ -50,6 +50,7 @@ record CableDemo(Lab lab, Consumer<String> output) {
     }
 
     private Set<String> linkStates() {
-        return Set.copyOf(lab.get("/api/v1/cluster/links").orElseThrow().findValuesAsText("state"));
+        return Set.copyOf(
+                lab.get("/api/v1/cluster/links").orElseThrow().findValuesAsString("state"));
     }
 }

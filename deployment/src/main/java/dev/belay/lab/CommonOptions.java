@@ -1,14 +1,14 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.PrintWriter;
 import java.time.Instant;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The options and output helpers that all {@code belay lab} subcommands share. */
 final class CommonOptions {
@@ -47,7 +47,7 @@ final class CommonOptions {
             out().println(this.jsonOutput ? LabStore.JSON.writeValueAsString(json) : text);
             out().flush();
             return 0;
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new IllegalStateException(e);
         }
     }

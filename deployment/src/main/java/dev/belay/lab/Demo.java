@@ -1,6 +1,5 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.TimeMark;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -19,6 +18,7 @@ import java.util.function.BooleanSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Implements {@code belay demo}, which shows three scenarios in a temporary local cluster ({@link
@@ -220,10 +220,10 @@ public final class Demo implements Callable<Integer> {
 
     private static Optional<String> mirrorServer(Lab lab) {
         return lab.get("/api/v1/vms/" + VM)
-                .filter(vm -> vm.path("state").asText().equals("Running"))
+                .filter(vm -> vm.path("state").asString("").equals("Running"))
                 .map(vm -> vm.path("secondary"))
-                .filter(JsonNode::isTextual)
-                .map(JsonNode::asText);
+                .filter(JsonNode::isString)
+                .map(item -> item.asString(""));
     }
 
     private void cutPowerAndReportFailover(Lab lab, EchoClient client, Lab.Qemu originalQemu) {
@@ -298,21 +298,21 @@ public final class Demo implements Callable<Integer> {
         print(
                 "Failover from %s to %s (cause: %s), timed from the power cut:"
                         .formatted(
-                                failover.path("from").asText(),
-                                failover.path("to").asText(),
-                                failover.path("cause").asText()));
+                                failover.path("from").asString(""),
+                                failover.path("to").asString(""),
+                                failover.path("cause").asString("")));
         printRow("ELAPSED", "NODE", "STEP", "DURATION");
         for (var step : failover.path("steps")) {
             var at = parseInstant(step.path("at"));
             var elapsed =
                     at.map(time -> "+" + Duration.between(powerCutAt, time).toMillis() + " ms")
-                            .orElse("(+" + step.path("afterMs").asText() + " ms)");
+                            .orElse("(+" + step.path("afterMs").asString("") + " ms)");
             var duration = step.path("tookMs");
             printRow(
                     elapsed,
-                    step.path("where").asText(),
-                    step.path("what").asText(),
-                    duration.isNumber() ? duration.asText() + " ms" : "");
+                    step.path("where").asString(""),
+                    step.path("what").asString(""),
+                    duration.isNumber() ? duration.asString("") + " ms" : "");
         }
     }
 
@@ -341,10 +341,10 @@ public final class Demo implements Callable<Integer> {
     /** Parses an ISO 8601 time or epoch milliseconds. */
     static Optional<Instant> parseInstant(JsonNode value) {
         if (value.isNumber()) {
-            return Optional.of(Instant.ofEpochMilli(value.asLong()));
+            return Optional.of(Instant.ofEpochMilli(value.asLong(0)));
         }
         try {
-            return Optional.of(Instant.parse(value.asText()));
+            return Optional.of(Instant.parse(value.asString("")));
         } catch (DateTimeParseException e) {
             return Optional.empty();
         }

@@ -55,7 +55,7 @@ record DiskFailureDemo(Lab lab, Consumer<String> output) {
 
     private String vmField(String field) {
         return lab.get("/api/v1/vms/" + VM)
-                .map(vm -> vm.path(field).isTextual() ? vm.path(field).asText() : "")
+                .map(vm -> vm.path(field).isString() ? vm.path(field).asString("") : "")
                 .orElse("");
     }
 

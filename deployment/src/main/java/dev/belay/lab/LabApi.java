@@ -2,7 +2,6 @@ package dev.belay.lab;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiClient.SingleRequestClient;
@@ -18,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A minimal client for the HTTP API of the nodes in a {@link Lab}.
@@ -87,7 +87,7 @@ final class LabApi {
     }
 
     private static String describeNotReady(Response response) {
-        var reason = response.body().path("why").asText("");
+        var reason = response.body().path("why").asString("");
         return reason.isEmpty()
                 ? "HTTP %d: %s".formatted(response.status(), problemText(response))
                 : "not ready: " + reason;
@@ -223,8 +223,8 @@ final class LabApi {
 
     /** Returns the title and detail of an RFC 9457 problem, or else an excerpt of the body. */
     private static String problemText(Response response) {
-        var title = response.body().path("title").asText("");
-        var detail = response.body().path("detail").asText("");
+        var title = response.body().path("title").asString("");
+        var detail = response.body().path("detail").asString("");
         var text = title + (title.isEmpty() || detail.isEmpty() ? "" : ": ") + detail;
         return text.isEmpty() ? excerpt(response) : text;
     }

@@ -2,7 +2,6 @@ package dev.belay.lab;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab.Guest;
 import dev.belay.lab.Lab.Qemu;
 import dev.belay.os.TimeMark;
@@ -18,6 +17,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Creates the VMs of a lab (a local test cluster), probes their guests over the client network, and
@@ -132,12 +132,13 @@ record LabGuests(LabHandle lab) {
         while (true) {
             var status = LabApi.get(lab.apiUris(), "/api/v1/vms/" + vm);
             var explanation =
-                    status.map(view -> view.path("explanation").asText()).orElse("Not found.");
+                    status.map(view -> view.path("explanation").asString("")).orElse("Not found.");
             if (!explanation.equals(lastExplanation)) {
                 lastExplanation = explanation;
                 lab.progress().report("VM " + vm + ": " + explanation);
             }
-            if (status.filter(view -> view.path("state").asText().equals("Lockstep")).isPresent()) {
+            if (status.filter(view -> view.path("state").asString("").equals("Lockstep"))
+                    .isPresent()) {
                 return;
             }
             if (deadline.hasPassed()) {

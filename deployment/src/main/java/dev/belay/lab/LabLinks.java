@@ -72,7 +72,7 @@ record LabLinks(LabState lab) {
                         Collections.frequency(
                                         LabApi.get(apiUris, PATH)
                                                 .orElseThrow()
-                                                .findValuesAsText("state"),
+                                                .findValuesAsString("state"),
                                         "UP")
                                 == pathCount)) {
             throw new LabException("the second link did not come up");

@@ -82,8 +82,8 @@ record LabMembership(LabHandle lab) {
                                 node,
                                 command,
                                 List.of(
-                                        joinTicket.path("address").asText(),
-                                        joinTicket.path("token").asText())));
+                                        joinTicket.path("address").asString(""),
+                                        joinTicket.path("token").asString(""))));
                 lab.files(name).launch(state, node);
             } catch (RuntimeException e) {
                 detachAndForgetNode(node);

@@ -3,8 +3,6 @@ package dev.belay.lab;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toMap;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +15,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The virtual links, switches and namespaces of a {@link Lab} (a test cluster). Each node has an
@@ -495,9 +495,9 @@ final class LabNetwork {
         var value = element.path("elem").path("val");
         var name = value.isMissingNode() ? element : value;
         if (name.has("concat")) {
-            name.path("concat").forEach(part -> names.add(part.asText()));
+            name.path("concat").forEach(part -> names.add(part.asString("")));
         } else {
-            names.add(name.asText());
+            names.add(name.asString(""));
         }
     }
 
@@ -542,9 +542,9 @@ final class LabNetwork {
     }
 
     private static Optional<LabBridge> parseBridge(JsonNode link) {
-        var alias = link.path("ifalias").asText();
+        var alias = link.path("ifalias").asString("");
         var tokens = alias.split(" ", 3);
-        var name = link.path("ifname").asText();
+        var name = link.path("ifname").asString("");
         if (!alias.startsWith(ALIAS_PREFIX)
                 || tokens.length < 3
                 || !name.matches("blyc[0-9]{1,2}")) {
@@ -576,7 +576,7 @@ final class LabNetwork {
                         .toList();
         for (var bridge : bridges) {
             for (var link : parseJson(Shell.run("ip", "-j", "link", "show", "master", bridge))) {
-                Shell.tryRun("", "ip", "link", "del", link.path("ifname").asText());
+                Shell.tryRun("", "ip", "link", "del", link.path("ifname").asString(""));
             }
         }
         namespaces.forEach(namespace -> Shell.run("ip", "netns", "del", namespace));
@@ -592,7 +592,7 @@ final class LabNetwork {
     private static void removeBlackholes(String bridge) {
         for (var table :
                 parseJson(Shell.run("nft", "-j", "list", "tables", "bridge")).findValues("table")) {
-            var name = table.path("name").asText();
+            var name = table.path("name").asString("");
             if (name.startsWith(LabPlan.uplinkPrefix(bridge))) {
                 removeBlackhole(name);
             }
@@ -602,7 +602,7 @@ final class LabNetwork {
     private static JsonNode parseJson(String text) {
         try {
             return LabStore.JSON.readTree(text.isBlank() ? "[]" : text);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new LabException("cannot parse command output: " + text, e);
         }
     }

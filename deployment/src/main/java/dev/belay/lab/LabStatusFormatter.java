@@ -2,8 +2,8 @@ package dev.belay.lab;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** Formats the status of a lab (a test cluster on one machine) as JSON or as a table. */
 final class LabStatusFormatter {

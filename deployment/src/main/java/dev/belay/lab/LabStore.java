@@ -1,8 +1,5 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
 import dev.belay.input.Mappers;
 import dev.belay.os.Directories;
 import java.io.IOException;
@@ -16,6 +13,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.UnaryOperator;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.SerializationFeature;
 
 /**
  * Stores the files of each {@link Lab} (a test cluster on this machine): {@code
@@ -129,7 +129,7 @@ final class LabStore {
         }
         try {
             return Optional.of(JSON.readValue(Files.readString(file), LabState.class));
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             return Optional.empty();
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -1,7 +1,5 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,6 +10,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The {@code belay lab} subcommands that start, inspect and remove a local test cluster ({@link
@@ -172,7 +171,7 @@ final class LifecycleCommands {
         @Spec private CommandSpec spec = CommandSpec.create();
 
         @Override
-        public Integer call() throws JsonProcessingException {
+        public Integer call() {
             var out = spec.commandLine().getOut();
             var labsJson = LabStore.JSON.createArrayNode();
             var text = new StringBuilder();

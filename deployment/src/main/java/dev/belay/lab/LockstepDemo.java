@@ -118,7 +118,7 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
     }
 
     private String vmField(String field) {
-        return lab.get("/api/v1/vms/" + VM).map(vm -> vm.path(field).asText()).orElse("");
+        return lab.get("/api/v1/vms/" + VM).map(vm -> vm.path(field).asString("")).orElse("");
     }
 
     private static void await(String description, BooleanSupplier condition) {

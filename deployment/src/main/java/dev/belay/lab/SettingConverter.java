@@ -1,12 +1,12 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.regex.Pattern;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /** Turns {@code KEY=VALUE} into a line of a node's configuration, in which JSON is valid. */
 final class SettingConverter implements ITypeConverter<String> {
@@ -21,7 +21,7 @@ final class SettingConverter implements ITypeConverter<String> {
         }
         return parts[0]
                 + " = "
-                + (parts[1].startsWith("[") ? list(parts[1]) : new TextNode(parts[1]));
+                + (parts[1].startsWith("[") ? list(parts[1]) : new StringNode(parts[1]));
     }
 
     private static JsonNode list(String text) {
@@ -30,7 +30,7 @@ final class SettingConverter implements ITypeConverter<String> {
                     .reader()
                     .with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(text);
-        } catch (JsonProcessingException _) {
+        } catch (JacksonException _) {
             throw new TypeConversionException(
                     "a list must be a JSON array, such as [\"a\", \"b\"]");
         }

@@ -1,11 +1,11 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A VM that runs the small test guest, which responds on port 9 once booted and echoes lines on

@@ -3,7 +3,6 @@ package dev.belay.lab;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.Lab.Direction;
 import dev.belay.lab.LabStatus.Link;
 import dev.belay.lab.LabStatus.State;
@@ -19,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the faults that a {@link Lab} can inject. A power cut kills all processes of a node,

@@ -1,6 +1,6 @@
 package dev.belay.bench.scale;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 
 /** Reads the cluster's event log through a node's API, one page at a time. */
 final class EventPager {

@@ -157,12 +157,12 @@ public final class ScaleMeasurement {
         var lastPlacedAt = Instant.MIN;
         while (!unplacedVms.isEmpty()) {
             for (var event : events.poll()) {
-                var type = event.path("event").path("type").asText();
-                var at = Instant.parse(event.path("at").asText());
+                var type = event.path("event").path("type").asString();
+                var at = Instant.parse(event.path("at").asString());
                 if (type.equals("FencingProved")) {
                     fencedAt = at;
                 } else if (type.equals("RightGranted")
-                        && unplacedVms.remove(event.path("name").asText())) {
+                        && unplacedVms.remove(event.path("name").asString())) {
                     lastPlacedAt = at;
                 }
             }

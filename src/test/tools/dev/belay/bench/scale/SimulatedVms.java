@@ -82,8 +82,8 @@ public final class SimulatedVms {
     private Set<String> namesInState(Predicate<String> stateFilter) {
         var names = new HashSet<String>();
         for (var vm : cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms")) {
-            if (stateFilter.test(vm.path("state").asText())) {
-                names.add(vm.path("name").asText());
+            if (stateFilter.test(vm.path("state").asString())) {
+                names.add(vm.path("name").asString());
             }
         }
         return names;
@@ -92,8 +92,8 @@ public final class SimulatedVms {
     Set<String> vmNamesOn(String server) {
         var names = new HashSet<String>();
         for (var vm : cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms")) {
-            if (vm.path("primary").asText().equals(server)) {
-                names.add(vm.path("name").asText());
+            if (vm.path("primary").asString().equals(server)) {
+                names.add(vm.path("name").asString());
             }
         }
         return names;

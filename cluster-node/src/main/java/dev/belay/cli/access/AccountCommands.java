@@ -2,8 +2,6 @@ package dev.belay.cli.access;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
@@ -22,6 +20,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay user} and {@code belay token}, which manage access to the cluster. */
 public final class AccountCommands {
@@ -177,15 +177,15 @@ public final class AccountCommands {
                             .formatted(
                                     name,
                                     shortAddress(invitation),
-                                    invitation.path("word").asText()));
+                                    invitation.path("word").asString("")));
             session.out().flush();
             session.report(
                     "Or choose 'Use an invitation code' in the web console: %s/"
-                            .formatted(invitation.path("api").asText()));
+                            .formatted(invitation.path("api").asString("")));
         }
 
         private static String shortAddress(JsonNode invitation) {
-            var apiUrl = URI.create(invitation.path("api").asText());
+            var apiUrl = URI.create(invitation.path("api").asString(""));
             return "https".equals(apiUrl.getScheme())
                     ? apiUrl.getRawAuthority()
                     : apiUrl.toString();
@@ -216,13 +216,13 @@ public final class AccountCommands {
         }
 
         private static void printLoginAddress(Session session, JsonNode loginInfo) {
-            var apiUrl = loginInfo.path("loginAt").asText("");
+            var apiUrl = loginInfo.path("loginAt").asString("");
             if (!apiUrl.isEmpty()) {
                 session.println(
                         "Users log in at %s. The fingerprint of the certificate is %s"
                                 .formatted(
                                         URI.create(apiUrl).getRawAuthority(),
-                                        loginInfo.path("certificate").asText()));
+                                        loginInfo.path("certificate").asString("")));
             }
         }
 
@@ -264,7 +264,7 @@ public final class AccountCommands {
             return connection.run(session -> {
                 var body = roleOptions.toRequestBody(name).put("forSeconds", lifetime.toSeconds());
                 var response = session.client().post("/tokens", body);
-                session.printSummary(response, () -> response.body().path("token").asText());
+                session.printSummary(response, () -> response.body().path("token").asString(""));
             });
         }
 

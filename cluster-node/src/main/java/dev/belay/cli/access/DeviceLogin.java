@@ -1,6 +1,5 @@
 package dev.belay.cli.access;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -9,6 +8,7 @@ import dev.belay.os.TimeMark;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.Set;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Logs in with OpenID Connect's device flow: the user confirms a code in any browser. */
 final class DeviceLogin {
@@ -28,12 +28,13 @@ final class DeviceLogin {
                 PlainText.maskControlCharacters(
                         "Open %s in a browser, and confirm the code %s"
                                 .formatted(
-                                        device.path("url").asText(),
-                                        device.path("userCode").asText())));
+                                        device.path("url").asString(""),
+                                        device.path("userCode").asString(""))));
         err.flush();
         poll.set("deviceCode", device.path("deviceCode"));
-        var interval = Duration.ofSeconds(Math.max(1, device.path("intervalSeconds").asLong()));
-        var deadline = TimeMark.after(Duration.ofSeconds(device.path("expiresInSeconds").asLong()));
+        var interval = Duration.ofSeconds(Math.max(1, device.path("intervalSeconds").asLong(0)));
+        var deadline =
+                TimeMark.after(Duration.ofSeconds(device.path("expiresInSeconds").asLong(0)));
         while (!deadline.hasPassed()) {
             Thread.sleep(interval);
             try {
@@ -41,7 +42,7 @@ final class DeviceLogin {
                 if (!result.sessionToken().isEmpty()) {
                     return result;
                 }
-                if (result.body().path("slowDown").asBoolean()) {
+                if (result.body().path("slowDown").asBoolean(false)) {
                     interval = interval.plus(SLOWDOWN);
                 }
             } catch (CliException e) {

@@ -2,8 +2,6 @@ package dev.belay.cli.access;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.CliException;
@@ -36,6 +34,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Implements {@code belay login}. It saves the session locally, and the user's later commands
@@ -265,17 +265,17 @@ public final class LoginCommand implements Callable<Integer> {
         var vmGlobs = TextTable.joinWithCommas(session.path("vms"));
         return "%s, %s%s"
                 .formatted(
-                        session.path("name").asText(),
-                        session.path("role").asText().toLowerCase(Locale.ROOT),
+                        session.path("name").asString(""),
+                        session.path("role").asString("").toLowerCase(Locale.ROOT),
                         vmGlobs.isEmpty() ? "" : " of " + vmGlobs);
     }
 
     private static String describeLifetime(JsonNode session) {
-        if (!session.path("end").isTextual()) {
+        if (!session.path("end").isString()) {
             return "";
         }
         var remaining =
-                Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
+                Duration.between(Instant.now(), Instant.parse(session.path("end").asString("")));
         return remaining.toDays() == 0
                 ? " for %d hours".formatted(remaining.plusMinutes(30).toHours())
                 : " for %d days".formatted(remaining.plusHours(12).toDays());

@@ -79,9 +79,9 @@ public final class ProviderCommand extends ApiCommand {
                             response.body()
                                     .forEach(result -> {
                                         session.println(
-                                                result.path("server").asText()
+                                                result.path("server").asString("")
                                                         + ": "
-                                                        + result.path("result").asText());
+                                                        + result.path("result").asString(""));
                                         result.path("groups")
                                                 .forEach(group ->
                                                         session.println(
@@ -89,11 +89,12 @@ public final class ProviderCommand extends ApiCommand {
                                                                         + PlainText
                                                                                 .maskControlCharacters(
                                                                                         group
-                                                                                                .asText())));
+                                                                                                .asString(
+                                                                                                        ""))));
                                     }));
             if (response.body()
                     .valueStream()
-                    .anyMatch(result -> !result.path("works").asBoolean())) {
+                    .anyMatch(result -> !result.path("works").asBoolean(false))) {
                 throw new CliException("The test failed.", "");
             }
         });

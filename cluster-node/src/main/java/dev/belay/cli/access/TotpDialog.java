@@ -2,8 +2,6 @@ package dev.belay.cli.access;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.common.Session;
 import java.io.BufferedReader;
@@ -11,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.util.ArrayList;
 import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Turns the user's two-factor login on or off, in a terminal. */
 final class TotpDialog {
@@ -26,12 +25,12 @@ final class TotpDialog {
     static void enable(Session session) throws IOException, InterruptedException {
         var key = session.client().sendWithoutBody("POST", "/session/totp/key").body();
         if (Session.hasTerminal()) {
-            qrLines(key.path("qr").valueStream().map(JsonNode::asText).toList())
+            qrLines(key.path("qr").valueStream().map(item -> item.asString("")).toList())
                     .forEach(line -> session.println(BLACK_ON_WHITE + line + RESET));
             session.out().flush();
         }
-        session.report("Add this key to your authenticator app: " + key.path("key").asText());
-        var body = askForProof().put("key", key.path("key").asText());
+        session.report("Add this key to your authenticator app: " + key.path("key").asString(""));
+        var body = askForProof().put("key", key.path("key").asString(""));
         var response = session.client().send("PUT", "/session/totp", ApiClient.Content.json(body));
         session.report(
                 "Two-factor login is on. Keep these recovery codes safe. Each works once, and they are not shown again.");
@@ -40,7 +39,7 @@ final class TotpDialog {
                 () ->
                         response.body()
                                 .path("recoveryCodes")
-                                .forEach(code -> session.println(code.asText())));
+                                .forEach(code -> session.println(code.asString(""))));
     }
 
     static void disable(Session session) throws IOException, InterruptedException {

@@ -162,7 +162,7 @@ public final class ApplyCommand extends ApiCommand implements Callable<Integer> 
                             .forEach(warning ->
                                     session.report(
                                             "WARNING: %s: %s"
-                                                    .formatted(step.name(), warning.asText())));
+                                                    .formatted(step.name(), warning.asString(""))));
                 } else if (step.action() == Step.Action.CHANGE
                         && step.kind() == Definition.Kind.VM) {
                     var _ = AddedDevices.await(session, response);

@@ -1,10 +1,10 @@
 package dev.belay.cli.apply;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.input.DocumentLines;
 import dev.belay.model.FieldError;
 import java.nio.file.Path;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * One VM, backup job, backup target or replication in a file.

@@ -1,7 +1,5 @@
 package dev.belay.cli.apply;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.CliException;
 import dev.belay.decision.vm.placement.ResourceConflicts;
 import dev.belay.decision.vm.placement.StartOrder;
@@ -31,6 +29,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Reads definitions from files, and collects every error that shows without a cluster. */
 final class DefinitionFiles {
@@ -154,7 +154,7 @@ final class DefinitionFiles {
     }
 
     private void readObject(JsonNode object, Path file, DocumentLines lines, String pointer) {
-        var kindText = object.path("kind").asText("vm");
+        var kindText = object.path("kind").asString("vm");
         var kind =
                 Stream.of(Definition.Kind.values())
                         .filter(each -> each.id.equalsIgnoreCase(kindText))
@@ -172,8 +172,8 @@ final class DefinitionFiles {
                                                     + DocumentParser.describeValue(object)));
             return;
         }
-        var body = fields.deepCopy().<ObjectNode>without("kind");
-        var name = body.path("name").asText("").strip();
+        var body = fields.deepCopy().without("kind");
+        var name = body.path("name").asString("").strip();
         if (kind.get() == Definition.Kind.VM) {
             addVm(new Definition(kind.get(), name, body, file, lines, pointer));
         } else {

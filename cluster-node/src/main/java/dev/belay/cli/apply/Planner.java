@@ -1,8 +1,5 @@
 package dev.belay.cli.apply;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiClient.Response;
@@ -17,6 +14,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Compares definitions with the cluster, and has it check each difference. It changes nothing. */
 final class Planner {
@@ -53,7 +53,8 @@ final class Planner {
                     .map(Planner::requireUpToDate)
                     .ifPresent(response ->
                             response.body()
-                                    .forEach(item -> byName.put(item.path("name").asText(), item)));
+                                    .forEach(item ->
+                                            byName.put(item.path("name").asString(""), item)));
             existing.put(kind, byName);
         }
         canPlan = canPlan();
@@ -111,9 +112,9 @@ final class Planner {
             return steps;
         }
         var plan = requireUpToDate(client.post(options.planPath(), request)).body();
-        plan.path("warnings").forEach(warning -> warnings.add(warning.asText()));
+        plan.path("warnings").forEach(warning -> warnings.add(warning.asString("")));
         for (var refusal : plan.path("refusals")) {
-            var name = refusal.path("vm").asText();
+            var name = refusal.path("vm").asString("");
             var location =
                     definitions.stream()
                             .filter(each ->
@@ -121,10 +122,16 @@ final class Planner {
                             .map(each -> each.locationOf("name"))
                             .findFirst()
                             .orElse("--prune");
-            addError(location, refusal.path("detail").asText(), refusal.path("hint").asText());
+            addError(
+                    location,
+                    refusal.path("detail").asString(""),
+                    refusal.path("hint").asString(""));
         }
         var order =
-                plan.path("order").valueStream().map(name -> vmSteps.get(name.asText())).iterator();
+                plan.path("order")
+                        .valueStream()
+                        .map(name -> vmSteps.get(name.asString("")))
+                        .iterator();
         return errors.isEmpty()
                 ? steps.stream()
                         .map(step -> step.equals(vmSteps.get(step.name())) ? order.next() : step)
@@ -214,7 +221,7 @@ final class Planner {
             // They are about today's VMs. The plan has those for the VMs in the files.
             fields.remove("warnings");
         }
-        var target = definition.body().path("target").asText();
+        var target = definition.body().path("target").asString("");
         if (kind == Definition.Kind.BACKUP_JOB
                 && !existingOf(Definition.Kind.BACKUP_TARGET).containsKey(target)
                 && !isDefined(Definition.Kind.BACKUP_TARGET, target)) {
@@ -243,7 +250,7 @@ final class Planner {
                             return;
                         }
                         if (kind == Definition.Kind.VM
-                                && !item.path("state").asText().equals("Stopped")) {
+                                && !item.path("state").asString("").equals("Stopped")) {
                             errors.add(
                                     "--prune: VM '%s' is in no file, but is not stopped"
                                             .formatted(name));
@@ -262,7 +269,7 @@ final class Planner {
 
     private static JsonNode previewOfDeletion(JsonNode item) {
         var preview = ApiClient.MAPPER.createObjectNode();
-        var vms = item.path("vms").findValuesAsText("vm");
+        var vms = item.path("vms").findValuesAsString("vm");
         if (!vms.isEmpty()) {
             preview.putArray("warnings")
                     .add("This ends its backups of %s.".formatted(String.join(", ", vms)));

@@ -1,12 +1,12 @@
 package dev.belay.cli.apply;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.common.ChangeList;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import tools.jackson.databind.JsonNode;
 
 /**
  * What {@code belay apply} does with one VM, job or target.
@@ -32,7 +32,8 @@ record Step(Action action, Definition.Kind kind, String name, JsonNode body, Jso
                 && !body.hasNonNull("zone")) {
             lines.add("  Its times are in UTC, because it has no zone.");
         }
-        preview.path("warnings").forEach(warning -> lines.add("  WARNING: " + warning.asText()));
+        preview.path("warnings")
+                .forEach(warning -> lines.add("  WARNING: " + warning.asString("")));
         return lines;
     }
 
@@ -62,6 +63,6 @@ record Step(Action action, Definition.Kind kind, String name, JsonNode body, Jso
                 : client.send(
                         "PUT",
                         options.changePath(kind, name),
-                        Content.json(body).onlyIfMatching(preview.path("etag").asText()));
+                        Content.json(body).onlyIfMatching(preview.path("etag").asString("")));
     }
 }

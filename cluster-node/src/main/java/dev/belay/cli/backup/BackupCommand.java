@@ -1,7 +1,5 @@
 package dev.belay.cli.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
@@ -13,6 +11,8 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay backup}. */
 @Command(
@@ -74,8 +74,8 @@ public final class BackupCommand extends ApiCommand {
                             ? last.toJson()
                             : "%s passed its restore test. %s."
                                     .formatted(
-                                            last.result().path("backup").asText(),
-                                            last.result().path("detail").asText()));
+                                            last.result().path("backup").asString(""),
+                                            last.result().path("detail").asString("")));
         });
     }
 
@@ -87,11 +87,12 @@ public final class BackupCommand extends ApiCommand {
             response.body()
                     .forEach(test ->
                             rows.add(
-                                    test.<ObjectNode>deepCopy()
+                                    test.asObject()
+                                            .deepCopy()
                                             .put(
                                                     "at",
                                                     test.path("at")
-                                                            .asText()
+                                                            .asString("")
                                                             .replaceFirst("\\.\\d+", ""))
                                             .put("outcome", describeOutcome(test))));
             session.print(
@@ -110,7 +111,7 @@ public final class BackupCommand extends ApiCommand {
     }
 
     static String describeOutcome(JsonNode test) {
-        return test.path("outcome").asText().toLowerCase(Locale.ROOT).replace('_', ' ');
+        return test.path("outcome").asString("").toLowerCase(Locale.ROOT).replace('_', ' ');
     }
 
     @Command(description = "List the backups of all VMs, including deleted ones.")
@@ -132,12 +133,12 @@ public final class BackupCommand extends ApiCommand {
             var rows = ApiClient.MAPPER.createArrayNode();
             for (var entry : response.body()) {
                 for (var backup : entry.path("backups")) {
-                    ObjectNode row = backup.deepCopy();
+                    ObjectNode row = backup.asObject().deepCopy();
                     BackupList.formatForTable(row);
                     rows.add(
                             row.put(
                                     "vm",
-                                    entry.path("vm").asText()
+                                    entry.path("vm").asString("")
                                             + (entry.hasNonNull("deleted") ? " (deleted)" : "")));
                 }
             }
@@ -166,8 +167,9 @@ public final class BackupCommand extends ApiCommand {
             response.body()
                     .forEach(vm ->
                             rows.add(
-                                    vm.<ObjectNode>deepCopy()
-                                            .put("backup", vm.path("hasBackup").asBoolean())));
+                                    vm.asObject()
+                                            .deepCopy()
+                                            .put("backup", vm.path("hasBackup").asBoolean(false))));
             session.print(
                     response,
                     () ->

@@ -1,6 +1,5 @@
 package dev.belay.cli.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.Session;
@@ -13,6 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay backup job} and {@code belay backup jobs}. */
 @Command(
@@ -38,7 +38,7 @@ final class BackupJobCommand {
             var job =
                     response.body()
                             .valueStream()
-                            .filter(entry -> entry.path("name").asText().equals(name))
+                            .filter(entry -> entry.path("name").asString("").equals(name))
                             .findFirst()
                             .orElseThrow();
             session.printSummary(
@@ -80,7 +80,7 @@ final class BackupJobCommand {
         return jobs.valueStream()
                 .flatMap(job -> job.path("vms").valueStream())
                 .filter(vm -> vm.hasNonNull("saved") || vm.hasNonNull("next"))
-                .map(vm -> vm.path("vm").asText())
+                .map(vm -> vm.path("vm").asString(""))
                 .toList();
     }
 
@@ -115,7 +115,8 @@ final class BackupJobCommand {
 
     private static void print(Session session, JsonNode job) {
         session.println(describe(job));
-        job.path("warnings").forEach(warning -> session.println("WARNING: " + warning.asText()));
+        job.path("warnings")
+                .forEach(warning -> session.println("WARNING: " + warning.asString("")));
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var vm : job.path("vms")) {
             var note =
@@ -123,42 +124,43 @@ final class BackupJobCommand {
                                     remark(vm, "failed", "FAILED. "),
                                     Optional.of(
                                                     "DAMAGED BACKUPS. See: belay vm backups "
-                                                            + vm.path("vm").asText())
-                                            .filter(_ -> vm.path("damaged").asInt() > 0),
+                                                            + vm.path("vm").asString(""))
+                                            .filter(_ -> vm.path("damaged").asInt(0) > 0),
                                     Optional.of(
                                                     "THE LATEST BACKUP WAS REMOVED. See: belay vm backups "
-                                                            + vm.path("vm").asText())
-                                            .filter(_ -> vm.path("savedRemoved").asBoolean()),
+                                                            + vm.path("vm").asString(""))
+                                            .filter(_ -> vm.path("savedRemoved").asBoolean(false)),
                                     remark(vm, "copyFailed", "OFF-SITE COPY FAILED. "),
                                     remark(vm, "verifyFailed", "VERIFICATION FAILED. "),
                                     Optional.of(vm.path("tested"))
                                             .filter(test ->
                                                     test.isObject()
                                                             && !test.path("outcome")
-                                                                    .asText()
+                                                                    .asString("")
                                                                     .equals("PASSED"))
                                             .map(test ->
                                                     "RESTORE TEST: %s. %s"
                                                             .formatted(
                                                                     BackupCommand.describeOutcome(
                                                                             test),
-                                                                    test.path("detail").asText())),
+                                                                    test.path("detail")
+                                                                            .asString(""))),
                                     remark(vm, "copied", "Off-site copy: ")
                                             .filter(_ ->
-                                                    vm.at("/copied/pruningFailed").asBoolean()
+                                                    vm.at("/copied/pruningFailed").asBoolean(false)
                                                             || !vm.at("/copied/deletionRefused")
                                                                     .asBoolean(true)))
                             .flatMap(Optional::stream)
                             .reduce((first, second) -> first + "; " + second)
                             .or(() -> remark(vm, "saved", "OK. "));
             rows.addObject()
-                    .put("vm", vm.path("vm").asText())
+                    .put("vm", vm.path("vm").asString(""))
                     .put("saved", time(vm.at("/saved/began")))
                     .put("off-site", time(vm.at("/copied/ended")))
                     .put("due-checked", time(vm.at("/verified/ended")))
                     .put(
                             "test-passed",
-                            vm.at("/tested/outcome").asText().equals("PASSED")
+                            vm.at("/tested/outcome").asString("").equals("PASSED")
                                     ? time(vm.at("/tested/at"))
                                     : "-")
                     .put("next-test", time(vm.path("nextTest")))
@@ -181,7 +183,8 @@ final class BackupJobCommand {
     }
 
     private static Optional<String> remark(JsonNode vm, String attempt, String prefix) {
-        return Optional.ofNullable(vm.path(attempt).path("remark").textValue()).map(prefix::concat);
+        return Optional.ofNullable(vm.path(attempt).path("remark").stringValue(null))
+                .map(prefix::concat);
     }
 
     private static String time(JsonNode value) {
@@ -189,18 +192,18 @@ final class BackupJobCommand {
     }
 
     private static String describe(JsonNode job) {
-        int hours = job.path("everyHours").asInt();
-        int verifyEveryDays = job.path("verifyEveryDays").asInt();
+        int hours = job.path("everyHours").asInt(0);
+        int verifyEveryDays = job.path("verifyEveryDays").asInt(0);
         return "%s: %s to %s, %s %s (%s). Keeps the last %s, and %s daily, %s weekly and %s monthly. %s%s"
                 .formatted(
-                        job.path("name").asText(),
+                        job.path("name").asString(""),
                         job.hasNonNull("tag")
-                                ? "VMs tagged " + job.path("tag").asText()
+                                ? "VMs tagged " + job.path("tag").asString("")
                                 : "all VMs",
-                        job.path("target").asText(),
+                        job.path("target").asString(""),
                         hours == 24 ? "daily at" : "every %d h from".formatted(hours),
-                        job.path("at").asText(),
-                        job.path("zone").asText(),
+                        job.path("at").asString(""),
+                        job.path("zone").asString(""),
                         job.path("keepLast"),
                         job.path("keepDaily"),
                         job.path("keepWeekly"),
@@ -208,7 +211,7 @@ final class BackupJobCommand {
                         verifyEveryDays > 0
                                 ? "Verifies each backup every %d day(s).".formatted(verifyEveryDays)
                                 : "Never verifies its backups.",
-                        job.path("testEveryDays").asInt() > 0
+                        job.path("testEveryDays").asInt(0) > 0
                                 ? " Tests a restore every %s day(s)."
                                         .formatted(job.path("testEveryDays"))
                                 : "");

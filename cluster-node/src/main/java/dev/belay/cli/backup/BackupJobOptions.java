@@ -1,6 +1,5 @@
 package dev.belay.cli.backup;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import java.time.ZoneId;
 import java.util.Optional;
@@ -8,6 +7,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The options of {@code belay backup job set}. */
 @SuppressWarnings("NullAway.Init") // picocli sets the command's specification.

@@ -1,7 +1,5 @@
 package dev.belay.cli.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -13,6 +11,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Reads, prints and removes the backups and snapshots of existing and deleted VMs. */
 public record BackupList(Session session) {
@@ -26,8 +26,9 @@ public record BackupList(Session session) {
         for (var vm : deletedVms(vmName)) {
             for (var row :
                     fetchBackups(
-                            vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
-                rows.add(row.put("deleted", vm.path("deleted").asText()));
+                            vm.path("vm").asString(""),
+                            "?all=true&vmId=" + vm.path("vmId").asString(""))) {
+                rows.add(row.put("deleted", vm.path("deleted").asString("")));
             }
         }
         return rows;
@@ -42,7 +43,7 @@ public record BackupList(Session session) {
     private List<JsonNode> deletedVms(Optional<String> vmName) throws InterruptedException {
         return session.client().getIfExists("/backups/deleted").stream()
                 .flatMap(response -> response.body().valueStream())
-                .filter(vm -> vmName.isEmpty() || vmName.get().equals(vm.path("vm").asText()))
+                .filter(vm -> vmName.isEmpty() || vmName.get().equals(vm.path("vm").asString("")))
                 .toList();
     }
 
@@ -57,14 +58,14 @@ public record BackupList(Session session) {
     public static List<ObjectNode> filterByNameOrDirectory(List<ObjectNode> rows, String name) {
         return rows.stream()
                 .filter(row ->
-                        row.path("name").asText().equals(name)
+                        row.path("name").asString("").equals(name)
                                 || directoryOrName(row).equals(name.replaceFirst("/$", "")))
                 .toList();
     }
 
     private static String directoryOrName(JsonNode row) {
-        var directory = row.path("folder").asText();
-        return directory.isEmpty() ? row.path("name").asText() : directory;
+        var directory = row.path("folder").asString("");
+        return directory.isEmpty() ? row.path("name").asString("") : directory;
     }
 
     /** Removes a listed backup or snapshot, even if its VM was deleted after the listing. */
@@ -74,9 +75,9 @@ public record BackupList(Session session) {
                         "DELETE",
                         "%s/backups/%s?vmId=%s"
                                 .formatted(
-                                        ApiPaths.vm(row.path("vm").asText()),
+                                        ApiPaths.vm(row.path("vm").asString("")),
                                         ApiPaths.encode(directoryOrName(row)),
-                                        row.path("vmId").asText()));
+                                        row.path("vmId").asString("")));
     }
 
     /** Removes the listed backups and snapshots that are damaged, and prints which. */
@@ -88,7 +89,8 @@ public record BackupList(Session session) {
                     session.report(
                             "%s: %s"
                                     .formatted(
-                                            directoryOrName(row), row.path("problem").asText())));
+                                            directoryOrName(row),
+                                            row.path("problem").asString(""))));
             session.requireConfirmation(
                     "Remove %d damaged backup(s) for good?".formatted(damaged.size()));
         }
@@ -127,7 +129,7 @@ public record BackupList(Session session) {
             if (intact.stream()
                     .filter(other -> !other.hasNonNull("sourceDoubt"))
                     .noneMatch(other -> other.path("vmId").equals(row.path("vmId")))) {
-                var vm = row.path("vm").asText();
+                var vm = row.path("vm").asString("");
                 throw new CliException(
                         "No intact backup of %s would be left, and the damaged ones may still hold most of its data. Nothing was changed."
                                 .formatted(vm),
@@ -150,7 +152,7 @@ public record BackupList(Session session) {
     public void print(List<ObjectNode> backups, boolean onlySnapshots, boolean includeUnusable) {
         var rows = ApiClient.MAPPER.createArrayNode();
         backups.stream()
-                .filter(row -> !onlySnapshots || row.path("snapshot").asBoolean())
+                .filter(row -> !onlySnapshots || row.path("snapshot").asBoolean(false))
                 .filter(row ->
                         includeUnusable || !session.isJsonOutput() || isStoredOnAnyServer(row))
                 .forEach(rows::add);
@@ -202,18 +204,18 @@ public record BackupList(Session session) {
     static void formatForTable(ObjectNode row) {
         for (var field : List.of("created", "deleted")) {
             if (row.has(field)) {
-                row.put(field, row.path(field).asText().replaceFirst("\\.\\d+", ""));
+                row.put(field, row.path(field).asString("").replaceFirst("\\.\\d+", ""));
             }
         }
         if (row.hasNonNull("sourceDoubt") && !row.hasNonNull("problem")) {
-            row.put("problem", "doubtful, because " + row.path("sourceDoubt").asText());
+            row.put("problem", "doubtful, because " + row.path("sourceDoubt").asString(""));
         }
         row.set("frozen", row.get("freezeHeld"));
         if (isStoredOnAnyServer(row)) {
-            row.put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(), 1 << 20));
+            row.put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(0), 1 << 20));
             row.put("type", row.hasNonNull("parent") ? "incremental" : "full");
         } else {
-            row.put("type", row.path("state").asText().toLowerCase(Locale.ROOT));
+            row.put("type", row.path("state").asString("").toLowerCase(Locale.ROOT));
         }
     }
 }

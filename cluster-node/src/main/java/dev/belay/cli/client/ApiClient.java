@@ -2,10 +2,6 @@ package dev.belay.cli.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.input.Mappers;
 import dev.belay.os.TimeMark;
 import java.io.BufferedReader;
@@ -35,6 +31,10 @@ import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.SSLParameters;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * An HTTP client for the Belay API that tries the nodes in order until one responds. A modifying
@@ -147,7 +147,7 @@ public final class ApiClient implements AutoCloseable {
         private static Response of(int status, String text, boolean isUpToDate) {
             try {
                 return new Response(status, text, MAPPER.readTree(text), isUpToDate);
-            } catch (JsonProcessingException _) {
+            } catch (JacksonException _) {
                 return new Response(status, text, MissingNode.getInstance(), isUpToDate);
             }
         }
@@ -522,12 +522,12 @@ public final class ApiClient implements AutoCloseable {
         if (response.status() < 400) {
             return response;
         }
-        var detail = response.body().path("detail").asText();
+        var detail = response.body().path("detail").asString("");
         throw new CliException(
                 detail.isEmpty()
                         ? "The node returned HTTP status " + response.status() + "."
                         : detail,
-                response.body().path("hint").asText(),
+                response.body().path("hint").asString(""),
                 response.body());
     }
 

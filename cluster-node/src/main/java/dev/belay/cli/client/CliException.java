@@ -1,9 +1,9 @@
 package dev.belay.cli.client;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.model.FieldError;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /** Thrown when a command fails. The user sees the message, followed by a hint on what to do. */
 public final class CliException extends RuntimeException {
@@ -29,11 +29,11 @@ public final class CliException extends RuntimeException {
      * Returns the API's error code, such as {@code name-taken}, or "" if this is not an API error.
      */
     public String code() {
-        return problemDetails.path("type").asText().replace("urn:belay:problem:", "");
+        return problemDetails.path("type").asString("").replace("urn:belay:problem:", "");
     }
 
     public List<String> invalidFields() {
-        return problemDetails.path("faults").findValuesAsText("field");
+        return problemDetails.path("faults").findValuesAsString("field");
     }
 
     public List<FieldError> faults() {
@@ -41,7 +41,8 @@ public final class CliException extends RuntimeException {
                 .path("faults")
                 .valueStream()
                 .map(fault ->
-                        new FieldError(fault.path("field").asText(), fault.path("why").asText()))
+                        new FieldError(
+                                fault.path("field").asString(""), fault.path("why").asString("")))
                 .toList();
     }
 

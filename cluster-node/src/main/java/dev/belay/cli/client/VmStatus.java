@@ -1,8 +1,8 @@
 package dev.belay.cli.client;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Set;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A VM's status as reported by the API. Commands poll it while they wait for a change.
@@ -33,14 +33,14 @@ public record VmStatus(
 
     public static VmStatus of(JsonNode vm) {
         return new VmStatus(
-                vm.path("name").asText(),
-                vm.path("state").asText(),
-                vm.path("explanation").asText(),
-                vm.path("level").asText(),
-                vm.path("protection").asText(),
-                vm.path("primary").asText(),
-                vm.path("epoch").asText(),
-                vm.path("disks").findValuesAsText("kind"),
+                vm.path("name").asString(""),
+                vm.path("state").asString(""),
+                vm.path("explanation").asString(""),
+                vm.path("level").asString(""),
+                vm.path("protection").asString(""),
+                vm.path("primary").asString(""),
+                vm.path("epoch").asString(""),
+                vm.path("disks").findValuesAsString("kind"),
                 vm.at("/progress/percent").asInt(-1));
     }
 

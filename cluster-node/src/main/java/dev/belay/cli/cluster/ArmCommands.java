@@ -1,6 +1,5 @@
 package dev.belay.cli.cluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.common.ApiCommand;
@@ -13,6 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Implements {@code belay disarm} and {@code belay arm}, which suspend and resume automatic
@@ -87,14 +87,14 @@ public final class ArmCommands {
     }
 
     public static Optional<String> disarmedNotice(JsonNode disarmState) {
-        return disarmState.path("disarmed").asBoolean()
+        return disarmState.path("disarmed").asBoolean(false)
                 ? Optional.of(
                         "DISARMED until %s by %s: %s. Automatic failover resumes in %d s. To resume it now: belay arm"
                                 .formatted(
-                                        disarmState.path("until").asText(),
-                                        disarmState.path("by").asText(),
-                                        disarmState.path("reason").asText(),
-                                        disarmState.path("leftSeconds").asLong()))
+                                        disarmState.path("until").asString(""),
+                                        disarmState.path("by").asString(""),
+                                        disarmState.path("reason").asString(""),
+                                        disarmState.path("leftSeconds").asLong(0)))
                 : Optional.empty();
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.cli.cluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.common.Session;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -9,6 +8,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay cluster capacity}. */
 @Command(
@@ -45,11 +45,11 @@ final class CapacityCommand implements Callable<Integer> {
 
     private static void print(Session session, JsonNode capacity) {
         session.println(
-                capacity.path("enforced").asBoolean()
+                capacity.path("enforced").asBoolean(false)
                         ? "The failover capacity policy is enforced."
                         : "The failover capacity policy is off. To turn it on: belay cluster capacity --enforce");
         capacity.path("shortfalls")
-                .forEach(shortfall -> session.println(shortfall.path("explanation").asText()));
+                .forEach(shortfall -> session.println(shortfall.path("explanation").asString("")));
         if (capacity.path("shortfalls").isEmpty()) {
             session.println("No VM lacks memory to fail over.");
         }

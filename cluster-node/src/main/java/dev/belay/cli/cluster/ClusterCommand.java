@@ -1,6 +1,5 @@
 package dev.belay.cli.cluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -17,6 +16,7 @@ import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Implements {@code belay cluster} and its subcommands for encryption. The API field "closed" is
@@ -109,8 +109,8 @@ public final class ClusterCommand extends ApiCommand {
         return response.body()
                 .path("nodes")
                 .valueStream()
-                .filter(entry -> entry.path("name").asText().equals(node))
-                .map(entry -> entry.path("key").asText())
+                .filter(entry -> entry.path("name").asString("").equals(node))
+                .map(entry -> entry.path("key").asString(""))
                 .findFirst()
                 .orElse("");
     }
@@ -142,21 +142,22 @@ public final class ClusterCommand extends ApiCommand {
     }
 
     private static boolean isFullyEncrypted(JsonNode state) {
-        return state.path("closed").asBoolean()
+        return state.path("closed").asBoolean(false)
                 && state.path("nodes")
                         .valueStream()
-                        .allMatch(node -> node.path("closed").asBoolean());
+                        .allMatch(node -> node.path("closed").asBoolean(false));
     }
 
     private static boolean isFullyUnencrypted(JsonNode state) {
         return state.path("nodes")
                 .valueStream()
                 .noneMatch(node ->
-                        node.path("encrypted").asBoolean() || node.path("closed").asBoolean());
+                        node.path("encrypted").asBoolean(false)
+                                || node.path("closed").asBoolean(false));
     }
 
     private static boolean isReachable(JsonNode node) {
-        return node.path("reachable").asBoolean();
+        return node.path("reachable").asBoolean(false);
     }
 
     /**
@@ -164,18 +165,18 @@ public final class ClusterCommand extends ApiCommand {
      * its unencrypted ports (to turn it off).
      */
     private static boolean areReachableNodesReadyToSwitch(JsonNode state) {
-        boolean isEncryptionDesired = state.path("wanted").asBoolean();
+        boolean isEncryptionDesired = state.path("wanted").asBoolean(false);
         return state.path("nodes")
                 .valueStream()
                 .filter(ClusterCommand::isReachable)
                 .allMatch(node ->
                         isEncryptionDesired
                                 ? !node.path("key").isNull()
-                                : !node.path("closed").asBoolean());
+                                : !node.path("closed").asBoolean(false));
     }
 
     private static String describeProgress(JsonNode state) {
-        var encryptedNodes = nodeNames(state, node -> node.path("encrypted").asBoolean());
+        var encryptedNodes = nodeNames(state, node -> node.path("encrypted").asBoolean(false));
         return encryptedNodes.isEmpty()
                 ? "No node is encrypting all of its cluster traffic"
                 : "Encryption is active on %s".formatted(formatList(encryptedNodes));
@@ -212,7 +213,7 @@ public final class ClusterCommand extends ApiCommand {
         return state.path("nodes")
                 .valueStream()
                 .filter(filter)
-                .map(node -> node.path("name").asText())
+                .map(node -> node.path("name").asString(""))
                 .toList();
     }
 

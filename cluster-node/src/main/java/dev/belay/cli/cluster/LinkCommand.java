@@ -2,8 +2,6 @@ package dev.belay.cli.cluster;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
@@ -17,6 +15,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay cluster link}. */
 @Command(name = "link", description = "Add or remove a redundant network for cluster traffic.")
@@ -69,24 +69,24 @@ final class LinkCommand {
         return view.path("paths")
                 .valueStream()
                 .filter(path ->
-                        path.path("link").asText().equals(subnet)
-                                && path.path("state").asText().equals("UP"))
-                .allMatch(path -> path.path("inUse").asBoolean());
+                        path.path("link").asString("").equals(subnet)
+                                && path.path("state").asString("").equals("UP"))
+                .allMatch(path -> path.path("inUse").asBoolean(false));
     }
 
     private static boolean isProbed(JsonNode view, String subnet) {
         long nodeCount =
                 view.path("links")
                         .valueStream()
-                        .filter(link -> link.path("subnet").asText().equals(subnet))
+                        .filter(link -> link.path("subnet").asString("").equals(subnet))
                         .mapToLong(link -> link.path("addresses").size())
                         .sum();
         long probedCount =
                 view.path("paths")
                         .valueStream()
                         .filter(path ->
-                                path.path("link").asText().equals(subnet)
-                                        && !path.path("state").asText().equals("UNKNOWN"))
+                                path.path("link").asString("").equals(subnet)
+                                        && !path.path("state").asString("").equals("UNKNOWN"))
                         .count();
         return probedCount > 0 && probedCount >= nodeCount * (nodeCount - 1);
     }
@@ -124,14 +124,16 @@ final class LinkCommand {
             session.println(
                     "%s (%s): %s"
                             .formatted(
-                                    link.path("subnet").asText(),
-                                    link.path("preferred").asBoolean() ? "preferred" : "standby",
+                                    link.path("subnet").asString(""),
+                                    link.path("preferred").asBoolean(false)
+                                            ? "preferred"
+                                            : "standby",
                                     link.path("addresses")
                                             .valueStream()
                                             .map(entry ->
-                                                    entry.path("node").asText()
+                                                    entry.path("node").asString("")
                                                             + " "
-                                                            + entry.path("address").asText())
+                                                            + entry.path("address").asString(""))
                                             .collect(joining(", "))));
         }
         session.println("");
@@ -139,16 +141,17 @@ final class LinkCommand {
         view.path("paths").forEach(path -> rows.add(toRow(path)));
         TextTable.print(
                 session.out(), rows, "from", "to", "link", "state", "traffic", "loss", "rtt");
-        if (rows.findValuesAsText("state").contains("DOWN")) {
+        if (rows.findValuesAsString("state").contains("DOWN")) {
             session.println("A link is down. For what to check, run: belay status");
         }
     }
 
     private static ObjectNode toRow(JsonNode path) {
-        int micros = path.path("roundTripMicros").asInt();
-        return path.<ObjectNode>deepCopy()
-                .put("traffic", path.path("inUse").asBoolean() ? "in use" : "-")
-                .put("loss", path.path("lossPercent").asInt() + "%")
+        int micros = path.path("roundTripMicros").asInt(0);
+        return path.asObject()
+                .deepCopy()
+                .put("traffic", path.path("inUse").asBoolean(false) ? "in use" : "-")
+                .put("loss", path.path("lossPercent").asInt(0) + "%")
                 .put(
                         "rtt",
                         micros == 0 ? "-" : String.format(Locale.ROOT, "%.2f ms", micros / 1000.0));

@@ -103,7 +103,7 @@ final class ShutdownCommand implements Callable<Integer> {
     }
 
     private static String phase(Response response) {
-        return response.body().path("phase").asText();
+        return response.body().path("phase").asString("");
     }
 
     /**
@@ -112,7 +112,7 @@ final class ShutdownCommand implements Callable<Integer> {
      */
     private static void follow(Session session, Response accepted) throws InterruptedException {
         var start = TimeMark.now();
-        var limit = Duration.ofSeconds(accepted.body().path("withinSeconds").asLong());
+        var limit = Duration.ofSeconds(accepted.body().path("withinSeconds").asLong(0));
         session.report(
                 "The cluster shuts down within %d s, even if you interrupt this command. To cancel: belay cluster shutdown --cancel"
                         .formatted(limit.toSeconds()));

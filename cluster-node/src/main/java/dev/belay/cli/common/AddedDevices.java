@@ -2,13 +2,13 @@ package dev.belay.cli.common;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** Follows and reports the devices that a change adds to a running VM. */
 public final class AddedDevices {
@@ -35,21 +35,22 @@ public final class AddedDevices {
         var deadline = TimeMark.after(TIMEOUT);
         var latest = accepted;
         while (describe(latest.body()).isPresent()
-                && !latest.body().at("/adding/waitsWhile").isTextual()
+                && !latest.body().at("/adding/waitsWhile").isString()
                 && !deadline.hasPassed()) {
             Thread.sleep(POLL_INTERVAL);
-            latest = session.client().get(ApiPaths.vm(accepted.body().path("name").asText()));
+            latest = session.client().get(ApiPaths.vm(accepted.body().path("name").asString("")));
         }
         var vm = latest.body();
-        var name = vm.path("name").asText();
+        var name = vm.path("name").asString("");
         if (describe(vm).isPresent()) {
             session.report(
                     "%s gets this without a restart, as soon as possible: %s."
                             .formatted(name, changes.get()));
         } else if (hasSameGuestAndDevices(accepted.body(), vm)) {
             session.report("%s got this without a restart: %s.".formatted(name, changes.get()));
-        } else if (vm.at("/adding/failure").isTextual()) {
-            session.report("WARNING: %s: %s".formatted(name, vm.at("/adding/failure").asText()));
+        } else if (vm.at("/adding/failure").isString()) {
+            session.report(
+                    "WARNING: %s: %s".formatted(name, vm.at("/adding/failure").asString("")));
         }
         return latest;
     }

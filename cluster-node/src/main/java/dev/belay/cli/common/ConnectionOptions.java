@@ -1,8 +1,8 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
+import dev.belay.input.CheckedJson;
 import dev.belay.tls.ClientTls;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -19,6 +19,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The options that select the node and the output format for every API command. The node is
@@ -255,8 +256,10 @@ public final class ConnectionOptions {
         var file = Path.of(home, name, "lab.json");
         var uris = new ArrayList<URI>();
         try {
-            for (JsonNode node : ApiClient.MAPPER.readTree(Files.readString(file)).path("nodes")) {
-                var address = node.path("api").asText();
+            for (JsonNode node :
+                    CheckedJson.read(() -> ApiClient.MAPPER.readTree(Files.readString(file)))
+                            .path("nodes")) {
+                var address = node.path("api").asString("");
                 if (!address.isEmpty()) {
                     uris.add(parseUri(address.contains("://") ? address : "http://" + address));
                 }

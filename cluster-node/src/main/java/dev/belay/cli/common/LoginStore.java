@@ -1,8 +1,8 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
+import dev.belay.input.CheckedJson;
 import dev.belay.tls.Fingerprint;
 import java.io.IOException;
 import java.net.URI;
@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Stores the user's session token for each node, in a file that only the user can read. */
 public final class LoginStore {
@@ -42,13 +43,13 @@ public final class LoginStore {
     }
 
     public Optional<String> sessionToken(URI node) {
-        return Optional.of(read().path(nodeKey(node)).path(TOKEN_FIELD).asText())
+        return Optional.of(read().path(nodeKey(node)).path(TOKEN_FIELD).asString(""))
                 .filter(sessionToken -> !sessionToken.isEmpty());
     }
 
     /** Returns the fingerprint of the node's self-signed certificate, as accepted at login. */
     public Optional<Fingerprint> pinnedFingerprint(URI node) {
-        return Optional.of(read().path(nodeKey(node)).path(CERTIFICATE_FIELD).asText())
+        return Optional.of(read().path(nodeKey(node)).path(CERTIFICATE_FIELD).asString(""))
                 .filter(text -> !text.isEmpty())
                 .map(Fingerprint::parse);
     }
@@ -61,7 +62,8 @@ public final class LoginStore {
         try {
             return file.isPresent()
                             && Files.isReadable(file.get())
-                            && ApiClient.MAPPER.readTree(file.get().toFile())
+                            && CheckedJson.read(
+                                            () -> ApiClient.MAPPER.readTree(file.get().toFile()))
                                     instanceof ObjectNode logins
                     ? logins
                     : ApiClient.MAPPER.createObjectNode();

@@ -1,9 +1,9 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import java.io.PrintWriter;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import tools.jackson.core.io.JsonStringEncoder;
 
 /**
  * Adds the user's connection options to the {@code belay} commands in lines printed with {@link
@@ -34,7 +34,7 @@ final class OptionInsertingWriter extends PrintWriter {
         var escapedOptions =
                 isJsonOutput
                         ? new String(
-                                JsonStringEncoder.getInstance().quoteAsString(connectionOptions))
+                                JsonStringEncoder.getInstance().quoteAsCharArray(connectionOptions))
                         : connectionOptions;
         this.replacement = "belay $1" + Matcher.quoteReplacement(escapedOptions);
         this.isJsonOutput = isJsonOutput;

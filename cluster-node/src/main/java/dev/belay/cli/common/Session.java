@@ -1,6 +1,5 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.job.ProgressLine;
@@ -11,6 +10,7 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The context of one command invocation: the API client, the output format and the output streams.
@@ -52,7 +52,7 @@ public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, P
 
     /** Reports the warnings in a response's body on stderr. */
     public void reportWarnings(JsonNode body) {
-        body.path("warnings").forEach(warning -> report("WARNING: " + warning.asText()));
+        body.path("warnings").forEach(warning -> report("WARNING: " + warning.asString("")));
     }
 
     public void report(Duration elapsed, String line) {

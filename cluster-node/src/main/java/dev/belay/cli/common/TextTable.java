@@ -1,10 +1,10 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import tools.jackson.databind.JsonNode;
 
 /** Prints JSON as text in aligned columns. */
 public final class TextTable {
@@ -65,8 +65,8 @@ public final class TextTable {
 
     private static List<String> formatLines(JsonNode value) {
         if (!value.isObject() || value.size() <= MAX_INLINE_FIELDS) {
-            return value.isTextual() && !value.asText().isBlank()
-                    ? value.asText().lines().toList()
+            return value.isString() && !value.asString("").isBlank()
+                    ? value.asString("").lines().toList()
                     : List.of(formatValue(value));
         }
         int width = maxKeyLength(value);
@@ -107,12 +107,12 @@ public final class TextTable {
                 }
                 yield parts.isEmpty() ? "-" : String.join(" ", parts);
             }
-            case BOOLEAN -> value.asBoolean() ? "yes" : "no";
-            case BINARY, NUMBER, POJO, STRING -> value.asText();
+            case BOOLEAN -> value.asBoolean(false) ? "yes" : "no";
+            case BINARY, NUMBER, POJO, STRING -> value.asString("");
         };
     }
 
     public static String joinWithCommas(JsonNode array) {
-        return String.join(", ", array.valueStream().map(JsonNode::asText).toList());
+        return String.join(", ", array.valueStream().map(item -> item.asString("")).toList());
     }
 }

@@ -1,10 +1,10 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import java.time.Instant;
 import java.util.Locale;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
 
 /** Prints the recent CPU, memory, disk and network usage of a VM or server as a table. */
 public final class UsageTable {
@@ -26,14 +26,14 @@ public final class UsageTable {
                         rows.addObject()
                                 .put(
                                         "time",
-                                        Instant.ofEpochSecond(sample.path("at").asLong())
+                                        Instant.ofEpochSecond(sample.path("at").asLong(0))
                                                 .toString())
                                 .put(
                                         "cpu",
                                         String.format(
                                                 Locale.ROOT,
                                                 "%.1f%%",
-                                                sample.path("cpuPercent").asDouble()))
+                                                sample.path("cpuPercent").asDouble(0)))
                                 .put("memory", formatSize(sample, "memoryBytes"))
                                 .put("read", formatSize(sample, "diskReadBytes") + "/s")
                                 .put("written", formatSize(sample, "diskWriteBytes") + "/s")
@@ -63,7 +63,7 @@ public final class UsageTable {
     }
 
     private static String formatSize(JsonNode sample, String field) {
-        double amount = sample.path(field).asDouble() / 1024;
+        double amount = sample.path(field).asDouble(0) / 1024;
         int unitIndex = 0;
         for (; amount >= 1024 && unitIndex < 3; unitIndex++) {
             amount /= 1024;

@@ -1,10 +1,10 @@
 package dev.belay.cli.common;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.databind.JsonNode;
 
 /** Orders VMs, as the API shows them or as files describe them. */
 public final class VmOrder {
@@ -16,7 +16,7 @@ public final class VmOrder {
      */
     public static List<String> namesInStartOrder(Iterable<JsonNode> vms) {
         var dependenciesByVm = new LinkedHashMap<String, JsonNode>();
-        vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asText(), vm.path("after")));
+        vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asString(""), vm.path("after")));
         var ordered = new ArrayList<String>();
         List.copyOf(dependenciesByVm.keySet())
                 .forEach(vm -> addAfterDependencies(vm, dependenciesByVm, ordered));
@@ -27,8 +27,8 @@ public final class VmOrder {
             String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
         var dependencies = unvisited.remove(vm);
         if (dependencies != null) {
-            dependencies.forEach(
-                    dependency -> addAfterDependencies(dependency.asText(), unvisited, ordered));
+            dependencies.forEach(dependency ->
+                    addAfterDependencies(dependency.asString(""), unvisited, ordered));
             ordered.add(vm);
         }
     }

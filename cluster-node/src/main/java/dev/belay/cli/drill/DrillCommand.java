@@ -1,6 +1,5 @@
 package dev.belay.cli.drill;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
@@ -20,6 +19,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay drill}, which tests failover by briefly isolating a server. */
 @Command(
@@ -103,16 +103,16 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
         return connection.run(session -> {
             var path = ApiPaths.server(server) + "/drill";
             // The server under test will be isolated, so query a different node.
-            if (session.client().get("/overview").body().path("node").asText().equals(server)) {
+            if (session.client().get("/overview").body().path("node").asString("").equals(server)) {
                 session.client().switchToNextNode();
             }
             var query = allowPowerOff ? "?switchOff=true" : "";
             var finalStatus =
                     awaitCompletion(
                             session, path, session.client().sendWithoutBody("POST", path + query));
-            var summary = finalStatus.body().path("sentence").asText() + ".";
+            var summary = finalStatus.body().path("sentence").asString("") + ".";
             session.print(finalStatus, () -> printResults(session.out(), finalStatus.body()));
-            if (!finalStatus.body().path("asForecast").asBoolean()) {
+            if (!finalStatus.body().path("asForecast").asBoolean(false)) {
                 throw new CliException(
                         summary, "For the failover timeline: belay vm failovers <name>");
             }
@@ -132,7 +132,7 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
         var lastMessage = "";
         var response = initialStatus;
         while (!isFinished(response.body())) {
-            var message = response.body().path("sentence").asText();
+            var message = response.body().path("sentence").asString("");
             var elapsed = startedAt.elapsed();
             if (!message.equals(lastMessage)) {
                 lastMessage = message;
@@ -166,7 +166,7 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var vm : drill.path("vms")) {
             rows.addObject()
-                    .put("vm", vm.path("vm").asText())
+                    .put("vm", vm.path("vm").asString(""))
                     .put("predicted", describeOutcome(vm.path("forecast")))
                     .put("measured", describeOutcome(vm.path("measured")));
         }

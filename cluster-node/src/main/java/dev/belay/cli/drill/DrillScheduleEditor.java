@@ -1,12 +1,12 @@
 package dev.belay.cli.drill;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import java.io.PrintWriter;
 import java.time.ZoneId;
+import tools.jackson.databind.JsonNode;
 
 /** Shows and changes the schedule of automatic failover tests (drills). */
 final class DrillScheduleEditor {
@@ -40,13 +40,13 @@ final class DrillScheduleEditor {
                         ? "No drills are scheduled."
                         : "Drills run once a month at %s (%s), on a different day for each server."
                                 .formatted(
-                                        schedule.path("at").asText(),
-                                        schedule.path("zone").asText()));
+                                        schedule.path("at").asString(""),
+                                        schedule.path("zone").asString("")));
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var drill : schedule.path("last")) {
             rows.addObject()
-                    .put("server", drill.path("server").asText())
-                    .put("last drill", drill.path("at").asText())
+                    .put("server", drill.path("server").asString(""))
+                    .put("last drill", drill.path("at").asString(""))
                     .put("result", describeResult(drill));
         }
         if (!rows.isEmpty()) {
@@ -56,10 +56,10 @@ final class DrillScheduleEditor {
 
     /** The API field {@code course} holds the drill's verdict. */
     private static String describeResult(JsonNode drill) {
-        return switch (drill.path("course").asText()) {
+        return switch (drill.path("course").asString("")) {
             case "UNKNOWN" -> "in progress, or result unknown";
-            case "REFUSED" -> "refused. " + drill.path("result").asText();
-            default -> drill.path("result").asText();
+            case "REFUSED" -> "refused. " + drill.path("result").asString("");
+            default -> drill.path("result").asString("");
         };
     }
 }

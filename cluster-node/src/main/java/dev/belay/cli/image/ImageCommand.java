@@ -1,7 +1,5 @@
 package dev.belay.cli.image;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
@@ -19,6 +17,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay image}, which manages disk images and ISOs. */
 @Command(
@@ -103,7 +103,8 @@ public final class ImageCommand extends ApiCommand {
             var message =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
                             .formatted(
-                                    completion.result().path("name").asText(), completion.server());
+                                    completion.result().path("name").asString(""),
+                                    completion.server());
             session.println(session.isJsonOutput() ? completion.toJson() : message);
         });
     }
@@ -170,7 +171,7 @@ public final class ImageCommand extends ApiCommand {
                                     "There are no images. To add one: belay image add <file>");
                             return;
                         }
-                        var rows = response.body().<JsonNode>deepCopy();
+                        var rows = response.body().deepCopy();
                         rows.forEach(row -> ((ObjectNode) row).set("iso", row.path("medium")));
                         TextTable.print(
                                 session.out(), rows, "name", "iso", "sizeMiB", "servers", "vms");
@@ -187,9 +188,9 @@ public final class ImageCommand extends ApiCommand {
         session.println(
                 "%s does not have %s yet: %s"
                         .formatted(
-                                missingCopy.path("server").asText(),
-                                image.path("name").asText(),
-                                missingCopy.path("why").asText()));
+                                missingCopy.path("server").asString(""),
+                                image.path("name").asString(""),
+                                missingCopy.path("why").asString("")));
     }
 
     @Command(description = "Remove an image from all servers. Fails if a VM uses it.")

@@ -1,6 +1,5 @@
 package dev.belay.cli.server;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Waits until all VMs have left a server that is entering maintenance mode, and reports their
@@ -75,7 +75,7 @@ public record EvacuationProgress(
             if (reflectsRequest(maintenance)) {
                 statusByVm = reportChanges(statusByVm, statusOfRemainingVms(maintenance), elapsed);
                 seenVms.addAll(statusByVm.keySet());
-                if (maintenance.path("empty").asBoolean()) {
+                if (maintenance.path("empty").asBoolean(false)) {
                     return awaitUnprotectedVmList(response, seenVms);
                 }
                 var downServers =
@@ -118,9 +118,9 @@ public record EvacuationProgress(
     private boolean reportTransfers(Set<String> vms, Duration elapsed) throws InterruptedException {
         boolean isTransferring = false;
         for (var vm : session.client().get("/vms").body()) {
-            var vmName = vm.path("name").asText();
+            var vmName = vm.path("name").asString("");
             if (vms.contains(vmName) && vm.hasNonNull("transfer")) {
-                session.report(elapsed, vmName + ": " + vm.path("explanation").asText());
+                session.report(elapsed, vmName + ": " + vm.path("explanation").asString(""));
                 isTransferring = true;
             }
         }
@@ -132,10 +132,10 @@ public record EvacuationProgress(
                 .get("/servers")
                 .body()
                 .valueStream()
-                .filter(node -> !node.path("name").asText().equals(serverName))
-                .filter(node -> node.path("role").asText().equals("server"))
-                .filter(node -> DOWN_STATES.contains(node.path("state").asText()))
-                .map(node -> node.path("name").asText())
+                .filter(node -> !node.path("name").asString("").equals(serverName))
+                .filter(node -> node.path("role").asString("").equals("server"))
+                .filter(node -> DOWN_STATES.contains(node.path("state").asString("")))
+                .map(node -> node.path("name").asString(""))
                 .toList();
     }
 
@@ -153,7 +153,7 @@ public record EvacuationProgress(
             response.body()
                     .path("maintenance")
                     .path("unprotected")
-                    .forEach(vm -> unprotected.add(vm.asText()));
+                    .forEach(vm -> unprotected.add(vm.asString("")));
             boolean isSearchPending = false;
             for (var vm : evacuatedVms) {
                 isSearchPending |= !unprotected.contains(vm) && isMissingSecondServer(vm);
@@ -174,14 +174,16 @@ public record EvacuationProgress(
     }
 
     private boolean reflectsRequest(JsonNode maintenance) {
-        return !maintenance.isNull() && (maintenance.path("restartVms").asBoolean() || !restartVms);
+        return !maintenance.isNull()
+                && (maintenance.path("restartVms").asBoolean(false) || !restartVms);
     }
 
     private static Map<String, String> statusOfRemainingVms(JsonNode maintenance) {
         var statusByVm = new LinkedHashMap<String, String>();
         maintenance
                 .path("remaining")
-                .forEach(vm -> statusByVm.put(vm.path("vm").asText(), vm.path("why").asText()));
+                .forEach(vm ->
+                        statusByVm.put(vm.path("vm").asString(""), vm.path("why").asString("")));
         return statusByVm;
     }
 
@@ -189,7 +191,7 @@ public record EvacuationProgress(
         return maintenance
                 .path("remaining")
                 .valueStream()
-                .filter(vm -> !vm.path("moves").asBoolean())
+                .filter(vm -> !vm.path("moves").asBoolean(false))
                 .count();
     }
 

@@ -1,7 +1,5 @@
 package dev.belay.cli.server;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
@@ -21,6 +19,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay server}, which manages the cluster's nodes. */
 @Command(name = "server", description = "Manage the cluster's servers and witnesses.")
@@ -74,7 +74,7 @@ public final class ServerCommand extends ApiCommand {
 
     private static void addTrafficColumn(JsonNode nodes, JsonNode encryption) {
         for (var entry : encryption.path("nodes")) {
-            var traffic = entry.path("encrypted").asBoolean() ? "encrypted" : "plaintext";
+            var traffic = entry.path("encrypted").asBoolean(false) ? "encrypted" : "plaintext";
             nodes.valueStream()
                     .filter(node -> node.path("name").equals(entry.path("name")))
                     .forEach(node -> ((ObjectNode) node).put("traffic", traffic));
@@ -84,8 +84,8 @@ public final class ServerCommand extends ApiCommand {
     private static Optional<String> noAuthenticationWarning(JsonNode nodes) {
         var nodesWithoutAuth =
                 nodes.valueStream()
-                        .filter(node -> node.path("openToAll").asBoolean())
-                        .map(node -> node.path("name").asText())
+                        .filter(node -> node.path("openToAll").asBoolean(false))
+                        .map(node -> node.path("name").asString(""))
                         .toList();
         return nodesWithoutAuth.isEmpty()
                 ? Optional.empty()
@@ -97,10 +97,10 @@ public final class ServerCommand extends ApiCommand {
     private static List<String> partitionWarnings(JsonNode nodes) {
         return nodes.valueStream()
                 .flatMap(node -> {
-                    var name = node.path("name").asText();
+                    var name = node.path("name").asString("");
                     return node.path("cutOffFrom")
                             .valueStream()
-                            .map(JsonNode::asText)
+                            .map(item -> item.asString(""))
                             .filter(peer -> name.compareTo(peer) < 0)
                             .map(peer ->
                                     "CUT OFF: %s and %s cannot reach each other, although other nodes can reach both. Check the network between them"
@@ -116,12 +116,12 @@ public final class ServerCommand extends ApiCommand {
     private static Optional<String> quorumWarning(JsonNode nodes) {
         var unreachableVoters =
                 nodes.valueStream()
-                        .filter(node -> node.path("voter").asBoolean())
-                        .filter(node -> !node.path("reachable").asBoolean())
-                        .map(node -> node.path("name").asText())
+                        .filter(node -> node.path("voter").asBoolean(false))
+                        .filter(node -> !node.path("reachable").asBoolean(false))
+                        .map(node -> node.path("name").asString(""))
                         .toList();
         boolean hasCriticalVoter =
-                nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
+                nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean(false));
         return hasCriticalVoter && !unreachableVoters.isEmpty()
                 ? Optional.of(
                         "QUORUM AT RISK: with %s down, losing one more voting node breaks quorum and pauses VMs. Bring all voting nodes back before you shut down another"
@@ -133,10 +133,10 @@ public final class ServerCommand extends ApiCommand {
         return nodes.valueStream()
                 .filter(node -> node.path("clockAheadSeconds").isNumber())
                 .map(node -> {
-                    long aheadSeconds = node.path("clockAheadSeconds").asLong();
+                    long aheadSeconds = node.path("clockAheadSeconds").asLong(0);
                     return "CLOCKS DIFFER: the clock on %s is %d s %s the clock on the node you are connected to. Synchronize the clocks with NTP"
                             .formatted(
-                                    node.path("name").asText(),
+                                    node.path("name").asString(""),
                                     Math.abs(aheadSeconds),
                                     aheadSeconds < 0 ? "behind" : "ahead of");
                 })
@@ -152,7 +152,8 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("POST", "/servers");
             var body = response.body();
-            var joinArguments = body.path("address").asText() + " " + body.path("token").asText();
+            var joinArguments =
+                    body.path("address").asString("") + " " + body.path("token").asString("");
             session.printSummary(
                     response,
                     () -> "On the new machine, within an hour:  belay join " + joinArguments);
@@ -193,15 +194,18 @@ public final class ServerCommand extends ApiCommand {
     private static JsonNode withComponentsAsObject(JsonNode node) {
         var components = ApiClient.MAPPER.createObjectNode();
         for (var component : node.path("components")) {
-            var reason = component.path("why").asText();
+            var reason = component.path("why").asString("");
             components.put(
-                    (component.path("kind").asText() + " " + component.path("name").asText())
+                    (component.path("kind").asString("")
+                                    + " "
+                                    + component.path("name").asString(""))
                             .strip(),
-                    component.path("health").asText() + (reason.isEmpty() ? "" : ": " + reason));
+                    component.path("health").asString("")
+                            + (reason.isEmpty() ? "" : ": " + reason));
         }
         return components.isEmpty()
                 ? node
-                : node.<ObjectNode>deepCopy().<ObjectNode>set("components", components);
+                : node.asObject().deepCopy().set("components", components);
     }
 
     @Command(description = "Release a server from quarantine so that it can receive VMs again.")
@@ -281,18 +285,19 @@ public final class ServerCommand extends ApiCommand {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("confirm", userConfirmed ? name : "");
             var current = session.client().get(ApiPaths.server(name)).body();
-            body.put("state", seenState.orElse(current.path("state").asText()))
-                    .put("incarnation", current.path("incarnation").asInt());
-            var response = postConfirmation(session, name, body, current.path("state").asText());
+            body.put("state", seenState.orElse(current.path("state").asString("")))
+                    .put("incarnation", current.path("incarnation").asInt(0));
+            var response =
+                    postConfirmation(session, name, body, current.path("state").asString(""));
             printServerState(session, response);
             if (!session.isJsonOutput()
-                    && !response.body().path("state").asText().equals("fenced")) {
+                    && !response.body().path("state").asString("").equals("fenced")) {
                 session.println(
                         "Check 'belay status' in a few seconds. A VM that can run without a lease needs a second confirmation once %s is fenced, with --seen fenced."
                                 .formatted(name));
             }
             if (!session.isJsonOutput()
-                    && current.path("state").asText().equals("fenced")
+                    && current.path("state").asString("").equals("fenced")
                     && !seenState.orElse("fenced").equals("fenced")) {
                 session.println(
                         "Nothing more was confirmed, because %s is fenced by now. If a VM still waits, check the server again and use --seen fenced."
@@ -326,7 +331,7 @@ public final class ServerCommand extends ApiCommand {
             return session.client().post(path, body);
         } catch (CliException e) {
             if (!e.invalidFields().contains("incarnation")
-                    || !body.path("state").asText().equals(currentState)) {
+                    || !body.path("state").asString("").equals(currentState)) {
                 throw e;
             }
             return session.client().post(path, body.retain("confirm"));
@@ -335,11 +340,11 @@ public final class ServerCommand extends ApiCommand {
 
     private static void printServerState(Session session, Response response) {
         var body = response.body();
-        var name = body.path("name").asText();
-        var state = body.path("state").asText() + ". " + body.path("explanation").asText();
+        var name = body.path("name").asString("");
+        var state = body.path("state").asString("") + ". " + body.path("explanation").asString("");
         session.printSummary(response, () -> name + ": " + state);
         if (!session.isJsonOutput()) {
-            if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
+            if (body.path("needed").asBoolean(false) && !body.path("maintenance").isNull()) {
                 session.println(
                         "WARNING: do not power off %s yet. The cluster would lose quorum and pause VMs."
                                 .formatted(name));
@@ -354,7 +359,7 @@ public final class ServerCommand extends ApiCommand {
                 .valueStream()
                 .map(vm ->
                         "WARNING: %s has no redundancy, because no other server can host its secondary or mirror right now."
-                                .formatted(vm.asText()))
+                                .formatted(vm.asString("")))
                 .toList();
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.cli.site;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
@@ -9,6 +8,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay site}. */
 @Command(
@@ -54,7 +54,7 @@ public final class SiteCommand extends ApiCommand {
                             .formatted(name));
             session.printSummary(
                     response,
-                    () -> "belay site add NAME " + response.body().path("invitation").asText());
+                    () -> "belay site add NAME " + response.body().path("invitation").asString(""));
         });
     }
 
@@ -122,7 +122,7 @@ public final class SiteCommand extends ApiCommand {
                     session.isJsonOutput()
                             ? last.toJson()
                             : "The standby of %s passed its test. %s."
-                                    .formatted(vm, last.result().path("detail").asText()));
+                                    .formatted(vm, last.result().path("detail").asString("")));
         });
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.cli.site;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
@@ -20,6 +19,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay site takeover}. */
 @Command(
@@ -86,7 +86,7 @@ final class TakeoverCommand implements Callable<Integer> {
                     session,
                     session.client().sendWithoutBody("POST", path + "&dryRun=true").body());
             var begun = session.client().sendWithoutBody("POST", path);
-            follow(session, begun.body().path("vms").findValuesAsText("name"));
+            follow(session, begun.body().path("vms").findValuesAsString("name"));
             if (session.isJsonOutput()) {
                 session.println(session.client().get("/replications").text());
             }
@@ -95,15 +95,17 @@ final class TakeoverCommand implements Callable<Integer> {
 
     private void confirm(Session session, JsonNode preview) {
         session.reportWarnings(preview);
-        var source = preview.at("/vms/0/site").asText();
+        var source = preview.at("/vms/0/site").asString("");
         if (isSourceOff) {
             for (var each : preview.path("vms")) {
                 session.report(
                         "%s goes back to %s, which is %s ago. It loses all later writes."
                                 .formatted(
-                                        each.path("name").asText(),
-                                        each.path("pointAt").asText().replaceFirst("\\.\\d+", ""),
-                                        SiteTables.duration(each.path("ageSeconds").asLong())));
+                                        each.path("name").asString(""),
+                                        each.path("pointAt")
+                                                .asString("")
+                                                .replaceFirst("\\.\\d+", ""),
+                                        SiteTables.duration(each.path("ageSeconds").asLong(0))));
             }
             session.report(
                     "WARNING: If site %s is only cut off, each VM runs twice (split brain)."
@@ -116,7 +118,8 @@ final class TakeoverCommand implements Callable<Integer> {
             session.requireConfirmation(
                     "Shut down %s at site %s, and start here?"
                             .formatted(
-                                    String.join(", ", preview.path("vms").findValuesAsText("name")),
+                                    String.join(
+                                            ", ", preview.path("vms").findValuesAsString("name")),
                                     source));
         }
     }
@@ -133,7 +136,7 @@ final class TakeoverCommand implements Callable<Integer> {
             for (var name : List.copyOf(open)) {
                 var view =
                         views.valueStream()
-                                .filter(each -> each.path("name").asText().equals(name))
+                                .filter(each -> each.path("name").asString("").equals(name))
                                 .findFirst()
                                 .orElseThrow(() ->
                                         new CliException(
@@ -145,7 +148,7 @@ final class TakeoverCommand implements Callable<Integer> {
                     var status = VmStatus.of(body);
                     line = status.explanation();
                     boolean runs = VmStatus.RUNNING_STATES.contains(status.state());
-                    if (runs || !body.path("desired").asText().equals("RUNNING")) {
+                    if (runs || !body.path("desired").asString("").equals("RUNNING")) {
                         open.remove(name);
                         line =
                                 "taken over. "
@@ -153,12 +156,12 @@ final class TakeoverCommand implements Callable<Integer> {
                                                 ? "It runs on %s.".formatted(status.primary())
                                                 : line);
                     }
-                } else if (view.path("role").asText().equals("TAKING_OVER")) {
+                } else if (view.path("role").asString("").equals("TAKING_OVER")) {
                     isTakingOver = true;
                 } else {
                     open.remove(name);
                     failures.add(name);
-                    line = "not taken over: " + view.path("takeoverFailure").asText();
+                    line = "not taken over: " + view.path("takeoverFailure").asString("");
                 }
                 if (!line.equals(reported.put(name, line))) {
                     session.report(startedAt.elapsed(), name + ": " + line);

@@ -1,6 +1,5 @@
 package dev.belay.cli.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
@@ -13,6 +12,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay activity}. */
 @Command(name = "activity", description = "Show who did what, and with which result.")
@@ -43,7 +43,7 @@ public final class ActivityCommand extends ApiCommand implements Callable<Intege
                         + user.map(text -> "&by=" + ApiPaths.encode(text)).orElse("");
         return connection.run(session -> {
             var response = session.client().get(path);
-            while (!response.body().path("complete").asBoolean()) {
+            while (!response.body().path("complete").asBoolean(false)) {
                 session.report("The node is still reading the cluster log.");
                 response = session.client().get(path);
             }
@@ -56,12 +56,12 @@ public final class ActivityCommand extends ApiCommand implements Callable<Intege
         return PlainText.maskControlCharacters(
                 "%s  %-8s  %-8s  %s. %s"
                         .formatted(
-                                Instant.parse(entry.path("at").asText())
+                                Instant.parse(entry.path("at").asString(""))
                                         .truncatedTo(ChronoUnit.SECONDS),
-                                entry.path("user").asText("Belay"),
-                                entry.path("result").asText().toLowerCase(Locale.ROOT),
-                                entry.path("text").asText(),
-                                entry.path("detail").asText())
+                                entry.path("user").asString("Belay"),
+                                entry.path("result").asString("").toLowerCase(Locale.ROOT),
+                                entry.path("text").asString(""),
+                                entry.path("detail").asString(""))
                         .strip());
     }
 }

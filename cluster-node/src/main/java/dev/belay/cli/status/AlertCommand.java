@@ -2,7 +2,6 @@ package dev.belay.cli.status;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -14,6 +13,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay alert}. */
 @Command(name = "alert", description = "Manage and test alert channels.")
@@ -39,7 +39,7 @@ public final class AlertCommand extends ApiCommand {
                     response,
                     () -> channels.forEach(channel -> session.println(formatResult(channel))));
             if (channels.valueStream()
-                    .anyMatch(channel -> !channel.path("fault").asText().isEmpty())) {
+                    .anyMatch(channel -> !channel.path("fault").asString("").isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
                         "It must work from every node, because any of them may send alerts."
@@ -103,7 +103,7 @@ public final class AlertCommand extends ApiCommand {
     }
 
     private static JsonNode toRow(JsonNode channel) {
-        int port = channel.path("port").asInt();
+        int port = channel.path("port").asInt(0);
         var settings =
                 Stream.of(
                                 "to",
@@ -115,26 +115,26 @@ public final class AlertCommand extends ApiCommand {
                                 "engineId",
                                 "facility",
                                 "activity")
-                        .filter(field -> !channel.path(field).asText().matches("|false"))
+                        .filter(field -> !channel.path(field).asString("").matches("|false"))
                         .map(field ->
                                 channel.path(field).isBoolean()
                                         ? field
-                                        : field + " " + channel.path(field).asText())
+                                        : field + " " + channel.path(field).asString(""))
                         .collect(joining(", "));
         return ApiClient.MAPPER
                 .createObjectNode()
-                .put("name", channel.path("name").asText())
-                .put("type", channel.path("type").asText("-"))
+                .put("name", channel.path("name").asString(""))
+                .put("type", channel.path("type").asString("-"))
                 .put(
                         "receiver",
-                        channel.path("host").asText(channel.path("server").asText())
+                        channel.path("host").asString(channel.path("server").asString(""))
                                 + (port > 0 ? " port " + port : ""))
                 .put("settings", settings);
     }
 
     private static boolean isFailedWebhook(JsonNode result) {
-        return result.path("way").asText().startsWith("webhook")
-                && !result.path("fault").asText().isEmpty();
+        return result.path("way").asString("").startsWith("webhook")
+                && !result.path("fault").asString("").isEmpty();
     }
 
     private static String path(String name) {
@@ -146,10 +146,10 @@ public final class AlertCommand extends ApiCommand {
      * is the receipt: the recipient and the mail server's reply.
      */
     private static String formatResult(JsonNode channel) {
-        var error = channel.path("fault").asText();
+        var error = channel.path("fault").asString("");
         // Older Belay versions omit this field.
-        var receipt = channel.path("said").asText();
+        var receipt = channel.path("said").asString("");
         var outcome = !error.isEmpty() ? error : receipt.isEmpty() ? "sent" : "sent to " + receipt;
-        return channel.path("way").asText() + ": " + outcome;
+        return channel.path("way").asString("") + ": " + outcome;
     }
 }

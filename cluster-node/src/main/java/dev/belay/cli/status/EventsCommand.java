@@ -1,8 +1,5 @@
 package dev.belay.cli.status;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
@@ -10,6 +7,7 @@ import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
+import dev.belay.input.CheckedJson;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,6 +18,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay events}, which prints the cluster's event log from a given offset. */
 @Command(name = "events", description = "Show or follow cluster events.")
@@ -126,30 +126,29 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
      * Handles one line of the SSE stream. If the line contains an event, prints the event and
      * returns the next offset.
      */
-    private static OptionalLong printStreamLine(Session session, String line)
-            throws JsonProcessingException {
+    private static OptionalLong printStreamLine(Session session, String line) throws IOException {
         if (!line.startsWith("data:") || line.length() <= "data:".length()) {
             return OptionalLong.empty();
         }
         var text = line.substring("data:".length()).strip();
-        var entry = ApiClient.MAPPER.readTree(text);
+        var entry = CheckedJson.read(() -> ApiClient.MAPPER.readTree(text));
         if (session.isJsonOutput()) {
             session.println(text);
         } else {
             printEntry(session, entry);
         }
         session.out().flush();
-        return OptionalLong.of(entry.path("offset").asLong() + 1);
+        return OptionalLong.of(entry.path("offset").asLong(0) + 1);
     }
 
     /** Returns a text such as "Stop by ada from 10.0.8.4, login laptop". */
     private static String formatAuditEvent(JsonNode event) {
-        var credential = event.path("with").asText();
+        var credential = event.path("with").asString("");
         return "%s by %s from %s%s"
                 .formatted(
-                        event.path("what").asText(),
-                        event.path("who").asText(),
-                        event.path("from").asText(),
+                        event.path("what").asString(""),
+                        event.path("who").asString(""),
+                        event.path("from").asString(""),
                         credential.isEmpty() ? "" : ", " + credential);
     }
 
@@ -162,12 +161,15 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
         session.println(
                 "%6d  %s  %s %s  %s  %s"
                         .formatted(
-                                entry.path("offset").asLong(),
+                                entry.path("offset").asLong(0),
                                 TextTable.formatValue(entry.path("at")),
-                                entry.path("kind").asText(),
-                                entry.path("name").asText(),
-                                entry.path("event").path("type").asText(),
-                                entry.path("event").path("type").asText().equals(AUDIT_EVENT_TYPE)
+                                entry.path("kind").asString(""),
+                                entry.path("name").asString(""),
+                                entry.path("event").path("type").asString(""),
+                                entry.path("event")
+                                                .path("type")
+                                                .asString("")
+                                                .equals(AUDIT_EVENT_TYPE)
                                         ? formatAuditEvent(entry.path("event"))
                                         : fields.isEmpty() ? "" : TextTable.formatValue(fields))
                         .stripTrailing());

@@ -1,6 +1,5 @@
 package dev.belay.cli.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.ConnectionOptions;
@@ -15,6 +14,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Implements {@code belay status} and {@code belay what-if}, which show the cluster's health and
@@ -41,7 +41,7 @@ public final class StatusCommands {
             int exitCode =
                     connection.run(session -> {
                         var response = session.client().get("/concerns");
-                        isActionRequired.set(response.body().path("act").asBoolean());
+                        isActionRequired.set(response.body().path("act").asBoolean(false));
                         session.print(response, () -> printStatus(session.out(), response.body()));
                     });
             return isActionRequired.get() ? ConnectionOptions.EXIT_FAILURE : exitCode;
@@ -49,23 +49,23 @@ public final class StatusCommands {
 
         /** In the API's JSON, "sentence" is the summary and "concerns" lists the open problems. */
         private static void printStatus(PrintWriter out, JsonNode status) {
-            var scope = status.path("scope").asText();
-            out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
+            var scope = status.path("scope").asString("");
+            out.println("%s. %s.".formatted(status.path("sentence").asString(""), scope));
             var log = status.path("log");
             if (log.isObject()) {
                 out.println(
                         "Cluster log on this node: %d events in %s, and %s in the archive."
                                 .formatted(
-                                        log.path("events").asLong(),
-                                        ByteProgress.formatSize(log.path("bytes").asLong()),
+                                        log.path("events").asLong(0),
+                                        ByteProgress.formatSize(log.path("bytes").asLong(0)),
                                         ByteProgress.formatSize(
-                                                log.path("archiveBytes").asLong())));
+                                                log.path("archiveBytes").asLong(0))));
             }
             for (var concern : status.path("concerns")) {
                 out.println();
-                out.println(concern.path("title").asText());
-                printField(out, "Why", concern.path("why").asText());
-                printField(out, "What to do", concern.path("todo").asText());
+                out.println(concern.path("title").asString(""));
+                printField(out, "Why", concern.path("why").asString(""));
+                printField(out, "What to do", concern.path("todo").asString(""));
                 printField(out, "Down or unknown", TextTable.joinWithCommas(concern.path("down")));
                 printField(
                         out,
@@ -118,14 +118,15 @@ public final class StatusCommands {
             session.print(
                     response,
                     () -> {
-                        session.println(forecast.path("sentence").asText() + ".");
+                        session.println(forecast.path("sentence").asString("") + ".");
                         forecast.path("vms")
                                 .forEach(vm ->
                                         session.println(
                                                 "  %s %s"
                                                         .formatted(
-                                                                vm.path("vm").asText(),
-                                                                vm.path("explanation").asText())));
+                                                                vm.path("vm").asString(""),
+                                                                vm.path("explanation")
+                                                                        .asString(""))));
                         session.reportWarnings(forecast);
                     });
         }
@@ -135,17 +136,20 @@ public final class StatusCommands {
          * which a VM would then replicate.
          */
         private static void printForecast(PrintWriter out, JsonNode forecast) {
-            out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());
+            out.println(
+                    forecast.path("sentence").asString("")
+                            + ". "
+                            + forecast.path("why").asString(""));
             for (var vmOutcome : forecast.path("fates")) {
                 var replicaServer = vmOutcome.path("copyOn");
                 var replicaSuffix =
                         replicaServer.isNull()
                                 ? ""
-                                : "; then replicates to " + replicaServer.asText();
+                                : "; then replicates to " + replicaServer.asString("");
                 out.println(
                         "  %s %s%s"
                                 .formatted(
-                                        vmOutcome.path("vm").asText(),
+                                        vmOutcome.path("vm").asString(""),
                                         describeOutcome(vmOutcome),
                                         replicaSuffix));
             }
@@ -153,8 +157,8 @@ public final class StatusCommands {
 
         /** Describes the predicted or measured effect of a failure on a VM. */
         public static String describeOutcome(JsonNode vmOutcome) {
-            var server = vmOutcome.path("server").asText();
-            return switch (vmOutcome.path("outcome").asText()) {
+            var server = vmOutcome.path("server").asString("");
+            return switch (vmOutcome.path("outcome").asString("")) {
                 case "BOOTS" -> "restarts on " + server + delaySuffix(vmOutcome);
                 case "TAKEN_OVER" -> "fails over to " + server + delaySuffix(vmOutcome);
                 case "RUNS_ON" -> "keeps running on " + server + ", but loses redundancy";
@@ -162,7 +166,7 @@ public final class StatusCommands {
                 default ->
                         "stays down"
                                 + (vmOutcome.has("explanation")
-                                        ? ": " + vmOutcome.path("explanation").asText()
+                                        ? ": " + vmOutcome.path("explanation").asString("")
                                         : "");
             };
         }
@@ -171,7 +175,7 @@ public final class StatusCommands {
             var delayMillis = vmOutcome.path("afterMs");
             return delayMillis.isNull()
                     ? ""
-                    : String.format(Locale.ROOT, " after %.1f s", delayMillis.asLong() / 1000.0);
+                    : String.format(Locale.ROOT, " after %.1f s", delayMillis.asLong(0) / 1000.0);
         }
     }
 }

@@ -1,7 +1,5 @@
 package dev.belay.cli.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.TextTable;
@@ -10,6 +8,8 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Implements {@code belay tasks}, which lists and cancels long-running operations. */
 @Command(
@@ -37,7 +37,7 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
             if (response.body().isEmpty()) {
                 session.printSummary(response, () -> "There are no tasks.");
             } else {
-                var rows = response.body().<JsonNode>deepCopy();
+                var rows = response.body().deepCopy();
                 rows.forEach(task ->
                         ((ObjectNode) task)
                                 .put("progress", describeProgress(task))
@@ -63,10 +63,10 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
 
     private static String describeProgress(JsonNode task) {
         if (task.hasNonNull("waitingFor")) {
-            return "waiting for " + task.path("waitingFor").asText();
+            return "waiting for " + task.path("waitingFor").asString("");
         }
         return task.hasNonNull("bytes")
-                ? new ByteProgress(task.path("bytes").asLong(), task.path("totalBytes").asLong())
+                ? new ByteProgress(task.path("bytes").asLong(0), task.path("totalBytes").asLong(0))
                         .text()
                 : "-";
     }

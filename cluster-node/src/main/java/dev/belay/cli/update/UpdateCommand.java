@@ -1,6 +1,5 @@
 package dev.belay.cli.update;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -32,6 +31,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Implements {@code belay update}, which restarts the local node with another installed release.
@@ -132,7 +132,7 @@ public final class UpdateCommand implements Callable<Integer> {
         var query = nodesOff.isEmpty() ? "" : "?off=" + ApiPaths.encode(String.join(",", nodesOff));
         var response =
                 session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish" + query);
-        int version = response.body().path("version").asInt();
+        int version = response.body().path("version").asInt(0);
         session.printSummary(
                 response,
                 () ->
@@ -143,7 +143,7 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     private void update(Session session) throws IOException, InterruptedException {
-        var node = session.client().get("/health/ready").body().path("node").asText();
+        var node = session.client().get("/health/ready").body().path("node").asString("");
         var newest = installedVersions.flatMap(installed -> installed.get(Link.NEWEST));
         if (nodeService.isRunningFrom(
                 newest.map(Version::directory).orElseGet(UpdateCommand::installationDir))) {
@@ -172,7 +172,7 @@ public final class UpdateCommand implements Callable<Integer> {
         if (readiness.isPresent()) {
             session.client()
                     .getIfExists(CLUSTER_VERSION_PATH)
-                    .map(response -> response.body().path("version").asInt())
+                    .map(response -> response.body().path("version").asInt(0))
                     .filter(clusterVersion -> clusterVersion > previous.maxClusterVersion())
                     .ifPresent(_ -> {
                         throw new CliException(
@@ -196,7 +196,7 @@ public final class UpdateCommand implements Callable<Integer> {
                                     String.join(", ", unsupportedSettings)),
                     "Remove the unsupported settings from /etc/belay/belay.conf first.");
         }
-        var node = readiness.map(body -> body.path("node").asText()).orElse("The local node");
+        var node = readiness.map(body -> body.path("node").asString("")).orElse("The local node");
         if (readiness.isPresent() && nodeService.isRunningFrom(previous.directory())) {
             installedVersions.orElseThrow().setCurrent(previous);
             session.err()
@@ -286,7 +286,7 @@ public final class UpdateCommand implements Callable<Integer> {
     private static boolean isRolloutStatusKnown(Response response) {
         var rollout = response.body();
         return rollout.path("next").isNull()
-                || rollout.path("due").isTextual()
+                || rollout.path("due").isString()
                 || !outdatedNodes(rollout, releaseOfThisCli()).isEmpty();
     }
 
@@ -294,8 +294,8 @@ public final class UpdateCommand implements Callable<Integer> {
         return rollout.path("nodes")
                 .valueStream()
                 .filter(node ->
-                        !withoutPreReleaseSuffix(node.path("release").asText()).equals(release))
-                .map(node -> node.path("name").asText())
+                        !withoutPreReleaseSuffix(node.path("release").asString("")).equals(release))
+                .map(node -> node.path("name").asString(""))
                 .toList();
     }
 
@@ -312,13 +312,13 @@ public final class UpdateCommand implements Callable<Integer> {
                             String.join(", ", outdatedNodes));
         }
         var finalAt = rollout.path("due");
-        if (!finalAt.isTextual()) {
+        if (!finalAt.isString()) {
             return "All nodes have %s.".formatted(release);
         }
         return "All nodes have %s. The update becomes final in %s. To finalize it now: belay update --finish"
                 .formatted(
                         release,
-                        formatMinutes(Duration.between(now, Instant.parse(finalAt.asText()))));
+                        formatMinutes(Duration.between(now, Instant.parse(finalAt.asString("")))));
     }
 
     private static String formatMinutes(Duration duration) {

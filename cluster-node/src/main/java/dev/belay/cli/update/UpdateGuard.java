@@ -1,6 +1,5 @@
 package dev.belay.cli.update;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
@@ -14,6 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Checks that the local node can be restarted safely, by applying {@link RestartRules} to the
@@ -31,7 +31,8 @@ record UpdateGuard(Session session) {
         throwIfRefused(RestartRules.checkNodesUp(toNodes(nodes)));
         checkQuorum(nodes, nodeName);
         var disarmState = session.client().get("/disarm").body();
-        throwIfRefused(RestartRules.checkNotDisarmed(disarmState.path("disarmed").asBoolean()));
+        throwIfRefused(
+                RestartRules.checkNotDisarmed(disarmState.path("disarmed").asBoolean(false)));
         // The cluster may be choosing second servers for unprotected VMs, so wait a few seconds for
         // the outcome.
         var startTime = TimeMark.now();
@@ -74,12 +75,12 @@ record UpdateGuard(Session session) {
 
     /** In the API's JSON, "needed" means that the quorum depends on the node. */
     private static Node toNode(JsonNode node) {
-        boolean isDown = EvacuationProgress.DOWN_STATES.contains(node.path("state").asText());
+        boolean isDown = EvacuationProgress.DOWN_STATES.contains(node.path("state").asString(""));
         return new Node(
-                node.path("name").asText(),
-                node.path("reachable").asBoolean() && !isDown,
-                node.path("voter").asBoolean(),
-                node.path("needed").asBoolean());
+                node.path("name").asString(""),
+                node.path("reachable").asBoolean(false) && !isDown,
+                node.path("voter").asBoolean(false),
+                node.path("needed").asBoolean(false));
     }
 
     private static List<Vm> toVms(JsonNode vms) {

@@ -1,10 +1,10 @@
 package dev.belay.cli.update;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.CliException;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.config.Manual;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
 
 /** Refuses an update that would skip a release, because only successive releases work together. */
 final class UpdateOrder {
@@ -16,7 +16,7 @@ final class UpdateOrder {
 
     /** A node that is ready below the lowest version runs an older release, which lacks --off. */
     static void requireSupportForNodesOff(JsonNode versions, boolean isNodeReady) {
-        if (isNodeReady && versions.path("version").asInt() < ClusterVersion.OLDEST) {
+        if (isNodeReady && versions.path("version").asInt(0) < ClusterVersion.OLDEST) {
             throw new CliException(
                     "Nothing was changed: this node's release can finish an update only with all nodes.",
                     GONE_FOR_GOOD);
@@ -31,7 +31,7 @@ final class UpdateOrder {
      */
     static void requirePreviousUpdateIsFinal(Optional<JsonNode> versions) {
         int version =
-                versions.map(body -> body.path("version").asInt()).orElse(ClusterVersion.FIRST);
+                versions.map(body -> body.path("version").asInt(0)).orElse(ClusterVersion.FIRST);
         if (version >= ClusterVersion.OLDEST) {
             return;
         }

@@ -100,7 +100,7 @@ record UpdateProgress(
     private boolean isNodeReady() throws InterruptedException {
         return session.client()
                 .tryGet("/health/ready")
-                .filter(response -> response.body().path("ready").asBoolean())
+                .filter(response -> response.body().path("ready").asBoolean(false))
                 .isPresent();
     }
 

@@ -3,6 +3,7 @@ package dev.belay.cli.vm;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.Session;
+import dev.belay.input.CheckedJson;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.util.Optional;
@@ -110,6 +111,8 @@ final class AdoptionCommands {
         session.println(
                 session.isJsonOutput()
                         ? result
-                        : ApiClient.MAPPER.readTree(result).path("message").asText());
+                        : CheckedJson.read(() -> ApiClient.MAPPER.readTree(result))
+                                .path("message")
+                                .asString(""));
     }
 }

@@ -1,12 +1,12 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import java.util.List;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The options of {@code belay vm delete} for removing the VM's backup schedule and snapshots. */
 final class BackupCleanupOptions {
@@ -23,7 +23,7 @@ final class BackupCleanupOptions {
         return removeSnapshots
                 ? new BackupList(session)
                         .listForVm(vmName).stream()
-                                .filter(row -> row.path("snapshot").asBoolean())
+                                .filter(row -> row.path("snapshot").asBoolean(false))
                                 .toList()
                 : List.of();
     }
@@ -51,7 +51,7 @@ final class BackupCleanupOptions {
 
     private static boolean hasBackupSchedule(Session session, String vmName)
             throws InterruptedException {
-        return session.client().get("/backups").body().findValuesAsText("vm").contains(vmName);
+        return session.client().get("/backups").body().findValuesAsString("vm").contains(vmName);
     }
 
     private void reportRetainedBackups(Session session, String vmName) throws InterruptedException {

@@ -25,7 +25,8 @@ final class ConsoleLogPrinter {
 
     private static String explainEmptyLog(Session session, String vm) throws InterruptedException {
         var vmJson = session.client().getIfExists("/vms/" + vm).map(ApiClient.Response::body);
-        var kernelCommandLine = vmJson.map(body -> body.path("commandLine").asText()).orElse("");
+        var kernelCommandLine =
+                vmJson.map(body -> body.path("commandLine").asString("")).orElse("");
         return kernelCommandLine.contains("console=ttyS0")
                 ? "VM '%1$s' has no serial console output yet. To check whether it is running: belay vm show %1$s"
                         .formatted(vm)

@@ -2,8 +2,6 @@ package dev.belay.cli.vm;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -19,6 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The options of {@code belay vm change} for disks and NICs. */
 final class DeviceOptions {
@@ -71,7 +71,7 @@ final class DeviceOptions {
             var existing =
                     vm.path("disks")
                             .valueStream()
-                            .filter(each -> each.path("name").asText().equals(entry.getKey()))
+                            .filter(each -> each.path("name").asString("").equals(entry.getKey()))
                             .findFirst();
             if (entry.getValue().startsWith("+")) {
                 var size =
@@ -138,7 +138,7 @@ final class DeviceOptions {
     /** A disk that was created from an image has no size in the specification. */
     private static BigDecimal currentMiB(Session session, String vmName, JsonNode disk)
             throws InterruptedException {
-        if (disk.path("sizeMiB").asInt() > 0) {
+        if (disk.path("sizeMiB").asInt(0) > 0) {
             return disk.path("sizeMiB").decimalValue();
         }
         return session.client()
@@ -147,15 +147,15 @@ final class DeviceOptions {
                 .path("disks")
                 .valueStream()
                 .filter(file ->
-                        file.path("vm").asText().equals(vmName)
+                        file.path("vm").asString("").equals(vmName)
                                 && file.path("disk").equals(disk.path("name"))
-                                && !file.path("free").asBoolean())
+                                && !file.path("free").asBoolean(false))
                 .map(file -> file.path("sizeMiB").decimalValue())
                 .max(Comparator.naturalOrder())
                 .orElseThrow(() ->
                         new CliException(
                                 "The size of disk '%s' is not known. Nothing was changed."
-                                        .formatted(disk.path("name").asText()),
+                                        .formatted(disk.path("name").asString("")),
                                 "Give the new size without +."));
     }
 }

@@ -1,10 +1,10 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.common.TextTable;
 import java.io.PrintWriter;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import tools.jackson.databind.JsonNode;
 
 /** Prints a VM's failovers, with the time, location, description and duration of each step. */
 final class FailoverTimeline {
@@ -27,11 +27,11 @@ final class FailoverTimeline {
         out.println(
                 "%s: %s, %s"
                         .formatted(
-                                failover.path("planned").asBoolean()
+                                failover.path("planned").asBoolean(false)
                                         ? "Planned migration"
-                                        : "Failover " + failover.path("number").asInt(),
+                                        : "Failover " + failover.path("number").asInt(0),
                                 describeServers(failover),
-                                switch (failover.path("guest").asText()) {
+                                switch (failover.path("guest").asString("")) {
                                     case "BOOTING" -> "its guest is booting";
                                     case "FAILING" -> "its guest did not pass its health check";
                                     case "UNKNOWN" ->
@@ -39,37 +39,37 @@ final class FailoverTimeline {
                                     default ->
                                             totalMillis.isNull()
                                                     ? "in progress"
-                                                    : formatSeconds(totalMillis.asLong())
+                                                    : formatSeconds(totalMillis.asLong(0))
                                                             + " in total";
                                 }));
-        out.println("  start  " + parseTimestamp(failover.path("startedAt").asText()));
-        out.println("  cause  " + failover.path("cause").asText());
+        out.println("  start  " + parseTimestamp(failover.path("startedAt").asString("")));
+        out.println("  cause  " + failover.path("cause").asString(""));
         var steps = failover.path("steps");
         int locationWidth = 0;
         for (var step : steps) {
-            locationWidth = Math.max(locationWidth, step.path("where").asText().length());
+            locationWidth = Math.max(locationWidth, step.path("where").asString("").length());
         }
         for (var step : steps) {
-            var location = step.path("where").asText();
+            var location = step.path("where").asString("");
             var durationMillis = step.path("tookMs");
             out.println(
                     "  %11s  %s%s  %s%s"
                             .formatted(
-                                    "+" + formatSeconds(step.path("afterMs").asLong()),
+                                    "+" + formatSeconds(step.path("afterMs").asLong(0)),
                                     location,
                                     " ".repeat(locationWidth - location.length()),
-                                    step.path("what").asText(),
+                                    step.path("what").asString(""),
                                     durationMillis.isNull()
                                             ? ""
                                             : " (took "
-                                                    + formatSeconds(durationMillis.asLong())
+                                                    + formatSeconds(durationMillis.asLong(0))
                                                     + ")"));
         }
     }
 
     private static String describeServers(JsonNode failover) {
-        var from = failover.path("from").asText();
-        return failover.path("to").asText().equals(from)
+        var from = failover.path("from").asString("");
+        return failover.path("to").asString("").equals(from)
                 ? "stays on " + from
                 : "from %s to %s".formatted(from, TextTable.formatValue(failover.path("to")));
     }

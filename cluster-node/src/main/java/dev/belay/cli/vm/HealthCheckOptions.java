@@ -1,11 +1,11 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.CliException;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The options of {@code belay vm change} that set a health check. */
 final class HealthCheckOptions {

@@ -1,12 +1,12 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
 
 /** The options of {@code vm start} that choose a copy of the VM's disks. */
 final class OutdatedCopyOptions {
@@ -55,19 +55,19 @@ final class OutdatedCopyOptions {
                                         + (isRequested ? "" : "?all=true"))
                         .body();
         var kind = isRequested ? "outdated copy" : "copy";
-        if (survey.path("refusal").isTextual()) {
+        if (survey.path("refusal").isString()) {
             throw new CliException(
-                    survey.path("refusal").asText() + " Nothing was changed.",
+                    survey.path("refusal").asString("") + " Nothing was changed.",
                     "See: belay vm show " + vm);
         }
         var copies = survey.path("copies").valueStream().toList();
-        copies.forEach(copy -> session.report(copy.path("explanation").asText()));
+        copies.forEach(copy -> session.report(copy.path("explanation").asString("")));
         var chosen = server.orElseGet(() -> newest(copies));
         // Never fall back to an older copy, because the obstacle may be temporary.
         if (copies.stream()
                 .noneMatch(copy ->
-                        copy.path("server").asText().equals(chosen)
-                                && copy.path("usable").asBoolean())) {
+                        copy.path("server").asString("").equals(chosen)
+                                && copy.path("usable").asBoolean(false))) {
             throw mustChoose("There is no usable %s on '%s'.".formatted(kind, chosen));
         }
         session.report(
@@ -84,12 +84,12 @@ final class OutdatedCopyOptions {
                 copies.size() > 1
                         && copies.stream()
                                 .anyMatch(copy ->
-                                        copy.path("usable").asBoolean()
+                                        copy.path("usable").asBoolean(false)
                                                 && copy.path("outdatedSince").isNull());
         if (isAmbiguous) {
             throw mustChoose("Belay cannot tell which copy is the newest.");
         }
-        return copies.getFirst().path("server").asText();
+        return copies.getFirst().path("server").asString("");
     }
 
     private static CliException mustChoose(String reason) {

@@ -2,8 +2,6 @@ package dev.belay.cli.vm;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -20,6 +18,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Implements {@code belay vm snapshot}, {@code snapshots}, {@code revert} and {@code clone}. The
@@ -147,7 +146,7 @@ final class SnapshotCommands {
             }
             var rows = new ArrayList<ObjectNode>();
             for (var vm : backupList.session().client().get("/vms").body()) {
-                rows.addAll(backupList.listForVm(vm.path("name").asText()));
+                rows.addAll(backupList.listForVm(vm.path("name").asString("")));
             }
             return rows;
         }
@@ -227,7 +226,7 @@ final class SnapshotCommands {
                 session.report(
                         "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (mirrored ones: belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
                                 .formatted(vmName, snapshot));
-                boolean shouldRun = vmBefore.path("desired").asText().equals("RUNNING");
+                boolean shouldRun = vmBefore.path("desired").asString("").equals("RUNNING");
                 VmOutput.printStatus(
                         session,
                         waitOptions.awaitState(
@@ -244,7 +243,7 @@ final class SnapshotCommands {
                                     new BackupList(session).listForVm(vmName), snapshot)
                             .stream()
                             .flatMap(row -> row.path("detaches").valueStream())
-                            .map(JsonNode::asText)
+                            .map(item -> item.asString(""))
                             .collect(joining(", "));
             return "Power off %s and discard all changes since %s%s?"
                     .formatted(

@@ -1,6 +1,5 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.backup.BackupVerifier;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
@@ -20,6 +19,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay vm backup}, which takes, schedules and verifies backups. */
 @Command(
@@ -168,7 +168,7 @@ final class VmBackupCommand extends VmSubcommand {
         var schedules =
                 response.body()
                         .valueStream()
-                        .filter(schedule -> schedule.path("vm").asText().equals(name));
+                        .filter(schedule -> schedule.path("vm").asString("").equals(name));
         session.print(
                 response, () -> schedules.map(this::describeSchedule).forEach(session::println));
     }
@@ -178,8 +178,8 @@ final class VmBackupCommand extends VmSubcommand {
                 .formatted(
                         name,
                         targetDir,
-                        schedule.path("at").asText(),
-                        schedule.path("zone").asText(),
+                        schedule.path("at").asString(""),
+                        schedule.path("zone").asString(""),
                         schedule.hasNonNull("saved") || schedule.hasNonNull("failed")
                                 ? ""
                                 : ", and the first backup starts now",
@@ -206,7 +206,7 @@ final class VmBackupCommand extends VmSubcommand {
                         .get("/vms")
                         .body()
                         .valueStream()
-                        .map(vm -> vm.path("name").asText())
+                        .map(vm -> vm.path("name").asString(""))
                         .toList();
         var failed = new ArrayList<String>();
         for (var vm : names) {

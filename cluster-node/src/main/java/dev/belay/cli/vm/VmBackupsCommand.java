@@ -1,6 +1,5 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.common.TextTable;
@@ -15,6 +14,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay vm backups}, which lists backups and backup schedules. */
 @Command(
@@ -82,15 +82,15 @@ final class VmBackupsCommand extends VmSubcommand {
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var schedule : schedules) {
             rows.addObject()
-                    .put("vm", schedule.path("vm").asText())
-                    .put("to", schedule.path("to").asText())
-                    .put("keep", schedule.path("keep").asText("all"))
+                    .put("vm", schedule.path("vm").asString(""))
+                    .put("to", schedule.path("to").asString(""))
+                    .put("keep", schedule.path("keep").asString("all"))
                     .put(
                             "at",
                             "%s %s"
                                     .formatted(
-                                            schedule.path("at").asText(),
-                                            schedule.path("zone").asText()))
+                                            schedule.path("at").asString(""),
+                                            schedule.path("zone").asString("")))
                     .put("newest", formatTime(schedule.at("/saved/began")))
                     .put("next", formatTime(schedule.path("next")))
                     .put("last attempt", describeLastAttempt(schedule));
@@ -103,25 +103,25 @@ final class VmBackupsCommand extends VmSubcommand {
      */
     private static String describeLastAttempt(JsonNode schedule) {
         if (schedule.hasNonNull("failed")) {
-            return "failed. " + schedule.at("/failed/remark").asText();
+            return "failed. " + schedule.at("/failed/remark").asString("");
         }
         if (!schedule.hasNonNull("saved")) {
             return "-";
         }
-        if (schedule.path("savedRemoved").asBoolean()) {
+        if (schedule.path("savedRemoved").asBoolean(false)) {
             return "completed, but that backup was removed";
         }
         var duration =
                 Duration.between(
-                        Instant.parse(schedule.at("/saved/began").asText()),
-                        Instant.parse(schedule.at("/saved/ended").asText()));
+                        Instant.parse(schedule.at("/saved/began").asString("")),
+                        Instant.parse(schedule.at("/saved/ended").asString("")));
         return "completed in %d s. %s"
-                .formatted(duration.toSeconds(), schedule.at("/saved/remark").asText());
+                .formatted(duration.toSeconds(), schedule.at("/saved/remark").asString(""));
     }
 
     private static String formatTime(JsonNode instant) {
-        return instant.isTextual()
-                ? Instant.parse(instant.asText()).truncatedTo(ChronoUnit.SECONDS).toString()
+        return instant.isString()
+                ? Instant.parse(instant.asString("")).truncatedTo(ChronoUnit.SECONDS).toString()
                 : "-";
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiClient.Response;
@@ -28,6 +27,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay vm}, which creates and manages VMs. */
 @Command(name = "vm", description = "Create and manage VMs.", addMethodSubcommands = false)
@@ -193,11 +193,11 @@ public final class VmCommand extends ApiCommand {
             Session session,
             Response response)
             throws InterruptedException {
-        boolean expectsStopped = noStart || vm.path("desired").asText().equals("STOPPED");
+        boolean expectsStopped = noStart || vm.path("desired").asString("").equals("STOPPED");
         return waitOptions.awaitState(
                 expectsStopped ? WaitOptions.STOPPED_STATES : VmStatus.RUNNING_STATES,
                 session,
-                vm.path("name").asText(),
+                vm.path("name").asString(""),
                 response);
     }
 
@@ -217,7 +217,7 @@ public final class VmCommand extends ApiCommand {
                             tag.isEmpty()
                                     || vm.path("tags")
                                             .valueStream()
-                                            .anyMatch(each -> each.asText().equals(tag.get())))
+                                            .anyMatch(each -> each.asString("").equals(tag.get())))
                     .forEach(vms::add);
             session.print(
                     tag.isEmpty()
@@ -404,7 +404,7 @@ public final class VmCommand extends ApiCommand {
     private static void printForecast(Session session, String name) throws InterruptedException {
 
         var response = session.client().get(ApiPaths.vm(name) + "/lockstep-forecast");
-        session.printSummary(response, () -> response.body().path("summary").asText());
+        session.printSummary(response, () -> response.body().path("summary").asString(""));
     }
 
     private static void reportForecast(Session session, String name) throws InterruptedException {
@@ -414,7 +414,7 @@ public final class VmCommand extends ApiCommand {
                             .get(ApiPaths.vm(name) + "/lockstep-forecast")
                             .body()
                             .path("summary")
-                            .asText());
+                            .asString(""));
         } catch (CliException _) {
             // The level can be changed without a forecast, and that request explains any refusal.
         }
@@ -464,7 +464,8 @@ public final class VmCommand extends ApiCommand {
                                                     + "/move"
                                                     + target.map(to -> "?to=" + ApiPaths.encode(to))
                                                             .orElse("")));
-            var server = target.orElseGet(() -> initialResponse.body().path("movingTo").asText());
+            var server =
+                    target.orElseGet(() -> initialResponse.body().path("movingTo").asString(""));
             Predicate<Response> isFinished =
                     status ->
                             status.body().path("movingTo").isNull()
@@ -475,7 +476,7 @@ public final class VmCommand extends ApiCommand {
             if (waitOptions.wait && !primaryServer(response).equals(server)) {
                 throw new CliException(
                         "%s was not migrated. %s"
-                                .formatted(name, response.body().path("explanation").asText()),
+                                .formatted(name, response.body().path("explanation").asString("")),
                         "For details: belay events " + name);
             }
             VmOutput.printStatus(session, response);
@@ -522,7 +523,7 @@ public final class VmCommand extends ApiCommand {
     }
 
     private static String primaryServer(Response response) {
-        return response.body().path("primary").asText();
+        return response.body().path("primary").asString("");
     }
 
     @Command(
@@ -561,7 +562,7 @@ public final class VmCommand extends ApiCommand {
             } else if (mirroredVm.isPresent()) {
                 session.err()
                         .println(
-                                mirroredVm.get().body().path("epoch").asLong() == 0
+                                mirroredVm.get().body().path("epoch").asLong(0) == 0
                                         ? "The VM never started, so any disks that were imported for it are removed."
                                         : mirroredVm.get().body().hasNonNull("adopted")
                                                 ? "The VM's mirrored disks were kept; their original files are outdated. To get the VM back, see 'Undo a deletion' in docs/libvirt.md."
@@ -573,7 +574,7 @@ public final class VmCommand extends ApiCommand {
     }
 
     private static boolean isDeleted(Response response) {
-        return response.body().path("state").asText().equals("Absent");
+        return response.body().path("state").asString("").equals("Absent");
     }
 
     private static boolean hasMirroredDisk(Response vm) {
@@ -612,7 +613,7 @@ public final class VmCommand extends ApiCommand {
                             ? Optional.<Response>empty()
                             : session.client()
                                     .getIfExists(ApiPaths.vm(name))
-                                    .filter(vm -> vm.body().path("failures").asInt() > 0);
+                                    .filter(vm -> vm.body().path("failures").asInt(0) > 0);
             session.print(
                     response,
                     () -> {

@@ -1,7 +1,5 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.ApiPaths;
@@ -18,6 +16,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Implements {@code belay vm disks}, which lists disk files and removes the files that no VM uses.
@@ -62,7 +61,7 @@ final class VmDisksCommand extends VmSubcommand {
             if (remove) {
                 removeFiles(
                         session,
-                        files.stream().filter(file -> file.path("free").asBoolean()).toList());
+                        files.stream().filter(file -> file.path("free").asBoolean(false)).toList());
             } else {
                 session.print(replaceFileList(response, files), () -> printFiles(session, files));
             }
@@ -70,21 +69,21 @@ final class VmDisksCommand extends VmSubcommand {
                 session.err()
                         .println(
                                 "Server %s is not responding, so its files are not included."
-                                        .formatted(unreachableServer.asText()));
+                                        .formatted(unreachableServer.asString("")));
             }
         });
     }
 
     private static Response replaceFileList(Response response, List<JsonNode> files) {
-        var body = response.body().<ObjectNode>deepCopy();
+        var body = response.body().asObject().deepCopy();
         body.putArray("disks").addAll(files);
         return new Response(response.status(), body.toString(), body, response.isUpToDate());
     }
 
     private boolean matchesFilters(JsonNode file) {
-        return vmFilter.map(file.path("vm").asText()::equals).orElse(true)
-                && serverFilter.map(file.path("server").asText()::equals).orElse(true)
-                && diskFilter.map(file.path("disk").asText()::equals).orElse(true);
+        return vmFilter.map(file.path("vm").asString("")::equals).orElse(true)
+                && serverFilter.map(file.path("server").asString("")::equals).orElse(true)
+                && diskFilter.map(file.path("disk").asString("")::equals).orElse(true);
     }
 
     private static void printFiles(Session session, List<JsonNode> files) {
@@ -131,8 +130,8 @@ final class VmDisksCommand extends VmSubcommand {
         }
         var removed = ApiClient.MAPPER.createArrayNode();
         for (var file : files) {
-            var path = file.path("path").asText();
-            var server = file.path("server").asText();
+            var path = file.path("path").asString("");
+            var server = file.path("server").asString("");
             var query = "?server=" + ApiPaths.encode(server) + "&path=" + ApiPaths.encode(path);
             removed.add(session.client().sendWithoutBody("DELETE", "/disks" + query).body());
             if (!session.isJsonOutput()) {

@@ -2,7 +2,6 @@ package dev.belay.cli.vm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
@@ -22,6 +21,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay vm files}. */
 @Command(
@@ -72,10 +72,12 @@ final class VmFilesCommand extends VmSubcommand {
             var backup = findBackup(session);
 
             var base =
-                    ApiPaths.vm(vm) + "/backups/" + ApiPaths.encode(backup.path("folder").asText());
+                    ApiPaths.vm(vm)
+                            + "/backups/"
+                            + ApiPaths.encode(backup.path("folder").asString(""));
             var query =
                     "?vmId=%s&path=%s"
-                            .formatted(backup.path("vmId").asText(), ApiPaths.encode(path));
+                            .formatted(backup.path("vmId").asString(""), ApiPaths.encode(path));
             var firstPage = awaitPage(session, base + "/files" + query);
             if (destination.isPresent()) {
                 download(
@@ -96,7 +98,7 @@ final class VmFilesCommand extends VmSubcommand {
                                             + "/files"
                                             + query
                                             + "&after="
-                                            + ApiPaths.encode(page.path("next").asText()));
+                                            + ApiPaths.encode(page.path("next").asString("")));
                 }
             }
         });
@@ -147,7 +149,7 @@ final class VmFilesCommand extends VmSubcommand {
                     "List them: belay vm backups " + vm);
         }
         if (backupName.isEmpty()) {
-            session.report("Reading " + matches.getFirst().path("name").asText());
+            session.report("Reading " + matches.getFirst().path("name").asString(""));
         }
         return matches.getFirst();
     }
@@ -171,20 +173,20 @@ final class VmFilesCommand extends VmSubcommand {
         for (var entry :
                 page.path("entries")
                         .valueStream()
-                        .sorted(Comparator.comparing(entry -> entry.path("name").asText()))
+                        .sorted(Comparator.comparing(entry -> entry.path("name").asString("")))
                         .toList()) {
-            boolean isVolume = page.path("path").asText().equals("/");
+            boolean isVolume = page.path("path").asString("").equals("/");
             var type =
                     entry.path("type")
-                            .asText()
+                            .asString("")
                             .replace("DIRECTORY", isVolume ? "VOLUME" : "DIRECTORY");
             session.println(
                     "%-10s %14s  %-20s  %s%s"
                             .formatted(
                                     type.toLowerCase(Locale.ROOT),
-                                    type.equals("FILE") ? entry.path("bytes").asText() : "-",
-                                    isVolume ? "-" : entry.path("modified").asText(),
-                                    entry.path("name").asText(),
+                                    type.equals("FILE") ? entry.path("bytes").asString("") : "-",
+                                    isVolume ? "-" : entry.path("modified").asString(""),
+                                    entry.path("name").asString(""),
                                     remarkOn(entry)));
         }
         if (page.path("entries").isEmpty()) {
@@ -193,10 +195,12 @@ final class VmFilesCommand extends VmSubcommand {
     }
 
     private static String remarkOn(JsonNode entry) {
-        var text = entry.path(entry.hasNonNull("problem") ? "problem" : "detail").asText();
+        var text = entry.path(entry.hasNonNull("problem") ? "problem" : "detail").asString("");
         return text.isEmpty()
                 ? ""
-                : entry.path("type").asText().equals("LINK") ? " -> " + text : "  (" + text + ")";
+                : entry.path("type").asString("").equals("LINK")
+                        ? " -> " + text
+                        : "  (" + text + ")";
     }
 
     /** The file gets its name only once it is complete, and replaces none. */

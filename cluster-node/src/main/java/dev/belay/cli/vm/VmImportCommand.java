@@ -1,13 +1,9 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
+import dev.belay.input.CheckedJson;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +13,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
+import tools.jackson.dataformat.yaml.YAMLWriteFeature;
 
 /** Implements {@code belay vm import}, which imports VMs from other hypervisors. */
 @Command(
@@ -86,11 +86,11 @@ final class VmImportCommand extends VmSubcommand {
         }
         var vms = result.path("vms");
         for (var vm : vms) {
-            var vmName = vm.at("/file/name").asText();
+            var vmName = vm.at("/file/name").asString("");
             // With --print, stdout must contain only the VM specification.
             vm.path("summary")
                     .forEach(line ->
-                            (printOnly ? session.err() : session.out()).println(line.asText()));
+                            (printOnly ? session.err() : session.out()).println(line.asString("")));
             session.out().flush();
             session.reportWarnings(vm);
             if (printOnly) {
@@ -98,7 +98,7 @@ final class VmImportCommand extends VmSubcommand {
             } else {
                 session.println(
                         "%1$s was imported on %2$s and is stopped. Make sure that the old VM is off, then run: belay vm start %1$s"
-                                .formatted(vmName, result.path("server").asText()));
+                                .formatted(vmName, result.path("server").asString("")));
             }
             session.out().flush();
         }
@@ -121,7 +121,7 @@ final class VmImportCommand extends VmSubcommand {
                                     new CliException(
                                             "Lost the connection to the server that was importing the VM.",
                                             "Check belay vm list, and retry if the VM is missing."));
-            return ApiClient.MAPPER.readTree(finalUpdate.toJson());
+            return CheckedJson.read(() -> ApiClient.MAPPER.readTree(finalUpdate.toJson()));
         }
     }
 
@@ -145,12 +145,12 @@ final class VmImportCommand extends VmSubcommand {
         return file.toAbsolutePath().normalize().toString();
     }
 
-    private static String toYaml(JsonNode vmSpec) throws JsonProcessingException {
+    private static String toYaml(JsonNode vmSpec) {
         return YAMLMapper.builder()
-                .disable(YAMLGenerator.Feature.WRITE_DOC_START_MARKER)
-                .disable(YAMLGenerator.Feature.SPLIT_LINES)
-                .enable(YAMLGenerator.Feature.MINIMIZE_QUOTES)
-                .enable(YAMLGenerator.Feature.INDENT_ARRAYS_WITH_INDICATOR)
+                .disable(YAMLWriteFeature.WRITE_DOC_START_MARKER)
+                .disable(YAMLWriteFeature.SPLIT_LINES)
+                .enable(YAMLWriteFeature.MINIMIZE_QUOTES)
+                .enable(YAMLWriteFeature.INDENT_ARRAYS_WITH_INDICATOR)
                 .build()
                 .writeValueAsString(vmSpec);
     }

@@ -2,8 +2,6 @@ package dev.belay.cli.vm;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient.Response;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.AddedDevices;
@@ -15,6 +13,8 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Locale;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Formats VMs as human-readable text. */
 final class VmOutput {
@@ -28,22 +28,24 @@ final class VmOutput {
         var vms = originalVms.deepCopy();
         for (var vm : vms) {
             if (vm.has("standbyOf") && vm instanceof ObjectNode fields) {
-                fields.put("state", "Standby of " + vm.path("standbyOf").asText())
+                fields.put("state", "Standby of " + vm.path("standbyOf").asString(""))
                         .putNull("protection");
             }
             if (vm.path("turn").isInt() && vm instanceof ObjectNode fields) {
                 fields.put(
                         "state",
-                        "%s, no. %d".formatted(vm.path("state").asText(), vm.path("turn").asInt()));
+                        "%s, no. %d"
+                                .formatted(
+                                        vm.path("state").asString(""), vm.path("turn").asInt(0)));
             }
         }
         return vms;
     }
 
     static JsonNode forDisplay(JsonNode originalVm) {
-        ObjectNode vm = originalVm.deepCopy();
+        ObjectNode vm = originalVm.asObject().deepCopy();
         for (var disk : vm.path("disks")) {
-            if (disk.path("sizeMiB").asInt() == 0 && disk instanceof ObjectNode fields) {
+            if (disk.path("sizeMiB").asInt(0) == 0 && disk instanceof ObjectNode fields) {
                 fields.put("sizeMiB", "same as file");
             }
         }
@@ -69,32 +71,32 @@ final class VmOutput {
     private static String describeCopies(JsonNode copies) {
         var parts = new ArrayList<String>();
         parts.add(
-                copies.path("comparedAt").isTextual()
+                copies.path("comparedAt").isString()
                         ? "last compared " + toSeconds(copies.path("comparedAt"))
                         : "no comparison on record");
-        if (copies.path("comparing").asBoolean()) {
+        if (copies.path("comparing").asBoolean(false)) {
             parts.add("a scheduled comparison is unfinished");
         }
-        if (copies.path("differingBytes").asLong() > 0) {
+        if (copies.path("differingBytes").asLong(0) > 0) {
             parts.add(
                     "they differ in at least %d bytes, first in disk '%s' at offset %d"
                             .formatted(
-                                    copies.path("differingBytes").asLong(),
-                                    copies.at("/firstDifference/disk").asText(),
-                                    copies.at("/firstDifference/offset").asLong()));
+                                    copies.path("differingBytes").asLong(0),
+                                    copies.at("/firstDifference/disk").asString(""),
+                                    copies.at("/firstDifference/offset").asLong(0)));
         }
-        if (copies.path("awaitsConfirmation").asBoolean()) {
+        if (copies.path("awaitsConfirmation").asBoolean(false)) {
             parts.add(
                     "backups are doubtful until the data is confirmed with belay vm confirm-data");
         }
         for (var copy : copies.path("copies")) {
-            if (copy.path("reason").isTextual()) {
+            if (copy.path("reason").isString()) {
                 parts.add(
                         "%s on %s: %s"
                                 .formatted(
-                                        copy.path("verdict").asText().toLowerCase(Locale.ROOT),
-                                        copy.path("server").asText(),
-                                        copy.path("reason").asText()));
+                                        copy.path("verdict").asString("").toLowerCase(Locale.ROOT),
+                                        copy.path("server").asString(""),
+                                        copy.path("reason").asString("")));
             }
         }
         return String.join("; ", parts);
@@ -107,13 +109,13 @@ final class VmOutput {
                         "%s on %s: %s"
                                 .formatted(
                                         toSeconds(incident.path("at")),
-                                        incident.path("server").asText(),
-                                        incident.path("description").asText()))
+                                        incident.path("server").asString(""),
+                                        incident.path("description").asString("")))
                 .reduce((earlier, later) -> earlier + "\n" + later);
     }
 
     private static Instant toSeconds(JsonNode time) {
-        return Instant.parse(time.asText()).truncatedTo(ChronoUnit.SECONDS);
+        return Instant.parse(time.asString("")).truncatedTo(ChronoUnit.SECONDS);
     }
 
     static void printList(Session session, JsonNode vms) {
@@ -150,7 +152,7 @@ final class VmOutput {
                     "Pending until the next start: %s. To apply that now: belay vm reboot %s"
                             .formatted(
                                     pendingChanges(response.body()),
-                                    response.body().path("name").asText()));
+                                    response.body().path("name").asString("")));
         }
     }
 
@@ -174,28 +176,30 @@ final class VmOutput {
     /** Prints a line for each VM that has a problem or whose state may be stale. */
     private static void printProblems(Session session, JsonNode vms) {
         for (var vm : vms) {
-            boolean isStale = vm.path("current").isBoolean() && !vm.path("current").asBoolean();
+            boolean isStale =
+                    vm.path("current").isBoolean() && !vm.path("current").asBoolean(false);
             boolean hasProblem =
-                    vm.path("desired").asText().equals("RUNNING") && vm.path("trouble").isTextual();
+                    vm.path("desired").asString("").equals("RUNNING")
+                            && vm.path("trouble").isString();
             if (isStale || hasProblem) {
-                var reason = vm.path(isStale ? "explanation" : "trouble").asText();
-                session.println(vm.path("name").asText() + ": " + reason);
+                var reason = vm.path(isStale ? "explanation" : "trouble").asString("");
+                session.println(vm.path("name").asString("") + ": " + reason);
             }
-            if (vm.path("healthState").asText().equals("BOOTING")) {
+            if (vm.path("healthState").asString("").equals("BOOTING")) {
                 session.println(
-                        vm.path("name").asText()
+                        vm.path("name").asString("")
                                 + ": booting; its health check has not passed yet");
             }
             if (vm.has("pending")) {
                 session.println(
                         "%s: pending until the next start: %s"
-                                .formatted(vm.path("name").asText(), pendingChanges(vm)));
+                                .formatted(vm.path("name").asString(""), pendingChanges(vm)));
             }
         }
     }
 
     private static String healthNote(JsonNode vm) {
-        return switch (vm.path("healthState").asText()) {
+        return switch (vm.path("healthState").asString("")) {
             case "BOOTING" -> " Its guest is booting, and has not passed its health check yet.";
             case "PASSING" -> " Its health check is passing.";
             default -> "";

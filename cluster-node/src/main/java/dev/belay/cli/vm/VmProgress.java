@@ -45,7 +45,7 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
                         "To stop trying, choose a lower level, for example: belay vm protect %s --level component"
                                 .formatted(vmName));
             }
-            firstEpoch = Math.min(firstEpoch, response.body().path("epoch").asLong());
+            firstEpoch = Math.min(firstEpoch, response.body().path("epoch").asLong(0));
             if (!targetStates.contains("Stopped")) {
                 requireUsableCopy(response, firstEpoch);
             }
@@ -85,14 +85,14 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
     private void requireUsableCopy(Response response, long firstEpoch) {
         var vm = VmStatus.of(response.body());
         var remedy = response.body().at("/diskCopies/remedy");
-        if (remedy.isTextual()
+        if (remedy.isString()
                 && response.isUpToDate()
                 && Set.of("Waiting", "BackingOff").contains(vm.state())
-                && response.body().path("epoch").asLong() >= firstEpoch + 2) {
+                && response.body().path("epoch").asLong(0) >= firstEpoch + 2) {
             throw new CliException(
                     "VM '%s' cannot start, because every up-to-date copy of its disks is damaged. Belay keeps trying. %s"
                             .formatted(vmName, vm.explanation()),
-                    remedy.asText());
+                    remedy.asString(""));
         }
     }
 

@@ -72,8 +72,8 @@ final class VmReplicateCommand extends VmSubcommand {
                                             : "Replicating %s to site %s every %d s. For the standby's progress and age: belay site list")
                                     .formatted(
                                             vm,
-                                            response.body().path("site").asText(),
-                                            response.body().path("everySeconds").asInt()));
+                                            response.body().path("site").asString(""),
+                                            response.body().path("everySeconds").asInt(0)));
         });
     }
 }

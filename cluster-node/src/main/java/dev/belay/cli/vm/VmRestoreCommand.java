@@ -1,9 +1,5 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
 import dev.belay.backup.ServerFiles;
@@ -16,6 +12,8 @@ import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
+import dev.belay.input.CheckedJson;
+import dev.belay.input.CheckedJson.InvalidJsonException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -26,6 +24,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /** Implements {@code belay vm restore}, which creates a VM from a backup. */
 @Command(
@@ -113,7 +114,7 @@ final class VmRestoreCommand extends VmSubcommand {
         var name =
                 newName.or(() ->
                                 editedSpecFile.map(
-                                        specFile -> readSpec(specFile).path("name").asText()))
+                                        specFile -> readSpec(specFile).path("name").asString("")))
                         .orElseGet(backup::vmName);
         var existingVm =
                 name.isBlank()
@@ -167,7 +168,7 @@ final class VmRestoreCommand extends VmSubcommand {
             throws InterruptedException {
         return findOwner(session, backup)
                 .filter(owner -> !owner.hasNonNull("deleted"))
-                .map(owner -> owner.path("vm").asText())
+                .map(owner -> owner.path("vm").asString(""))
                 .filter(name -> !name.equals(backup.vmName()));
     }
 
@@ -176,7 +177,7 @@ final class VmRestoreCommand extends VmSubcommand {
             throws IOException, InterruptedException {
         verifyBackup(session, backup);
         var savedSpec = buildSpec(session, backup);
-        if (vmExists && !savedSpec.path("name").asText().equals(name)) {
+        if (vmExists && !savedSpec.path("name").asString("").equals(name)) {
             throw new CliException(
                     "The backup's vm.json describes another VM than '%s'. Nothing was changed."
                             .formatted(name),
@@ -200,7 +201,7 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .formatted(name, backup.path()));
         session.reportWarnings(response.body());
         if (noStart
-                && spec.path("disks").findValuesAsText("image").stream()
+                && spec.path("disks").findValuesAsString("image").stream()
                         .anyMatch(image -> image.startsWith("/"))) {
             session.err()
                     .println(
@@ -227,7 +228,7 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .orElse("");
         var files =
                 new ServerFiles(
-                        spec, file -> originalVm.contains(TextNode.valueOf(file).toString()));
+                        spec, file -> originalVm.contains(StringNode.valueOf(file).toString()));
         if (!noStart && files.isAnyMissingHere()) {
             ejectIsosThatServersLack(session, spec);
         }
@@ -266,9 +267,11 @@ final class VmRestoreCommand extends VmSubcommand {
                                                 .path("disks")
                                                 .valueStream()
                                                 .anyMatch(disk ->
-                                                        disk.path("kind").asText().equals("SHARED")
+                                                        disk.path("kind")
+                                                                        .asString("")
+                                                                        .equals("SHARED")
                                                                 && !disk.path("readOnly")
-                                                                        .asBoolean()))
+                                                                        .asBoolean(false)))
                                 .isPresent();
         if (!isOriginalShared && storage.value().isEmpty()) {
             return spec;
@@ -291,7 +294,7 @@ final class VmRestoreCommand extends VmSubcommand {
         var clusterId =
                 session.client()
                         .getIfExists("/cluster/version")
-                        .map(response -> response.body().path("clusterId").textValue());
+                        .map(response -> response.body().path("clusterId").stringValue(null));
         var backupClusterId = backup.origin().map(BackupManifest.Origin::clusterId);
         if (clusterId.isPresent()
                 && backupClusterId.isPresent()
@@ -334,7 +337,7 @@ final class VmRestoreCommand extends VmSubcommand {
                         "Select an updated node with --api, or delete the VM first.");
             }
             if (e.code().equals("name-taken")) {
-                throw nameTakenError(spec.path("name").asText());
+                throw nameTakenError(spec.path("name").asString(""));
             }
             if (!Set.of("invalid-spec", "no-server-fits").contains(e.code())) {
                 throw e;
@@ -361,11 +364,11 @@ final class VmRestoreCommand extends VmSubcommand {
         for (int i = 0; i < spec.path("disks").size(); i++) {
             var disk = spec.path("disks").path(i);
             if (refusal.invalidFields().contains("disks[%d].image".formatted(i))
-                    && disk.path("path").isTextual()) {
-                var image = disk.path("path").asText();
+                    && disk.path("path").isString()) {
+                var image = disk.path("path").asString("");
                 return new CliException(
                         "The disk '%s' is not in the backup. It is based on the image '%s', which this cluster does not have. Nothing was changed."
-                                .formatted(disk.path("name").asText(), image),
+                                .formatted(disk.path("name").asString(""), image),
                         "Add the image: belay image add <file> --as %s. Or %s"
                                 .formatted(image, editHint));
             }
@@ -398,13 +401,14 @@ final class VmRestoreCommand extends VmSubcommand {
     private static ObjectNode readSpec(Path specFile) {
         var hint = "Specify an edited copy of the backup's vm.json.";
         try {
-            if (ApiClient.MAPPER.readTree(specFile.toFile()) instanceof ObjectNode spec) {
+            if (CheckedJson.read(() -> ApiClient.MAPPER.readTree(specFile.toFile()))
+                    instanceof ObjectNode spec) {
                 return spec;
             }
             throw new CliException(specFile + " is not a JSON object.", hint);
-        } catch (JsonProcessingException e) {
+        } catch (InvalidJsonException e) {
             throw new CliException(
-                    "%s is not valid JSON: %s".formatted(specFile, e.getOriginalMessage()), hint);
+                    "%s is not valid JSON: %s".formatted(specFile, e.getMessage()), hint);
         } catch (IOException e) {
             throw new CliException("Cannot read " + e.getMessage(), hint);
         }
@@ -430,13 +434,16 @@ final class VmRestoreCommand extends VmSubcommand {
 
         // A renamed VM still has the MAC addresses that its old name had.
         boolean keepsIdentity = keepMacs || (renamedTo.isPresent() && renamedTo.equals(newName));
-        newName.filter(name -> renamedTo.isPresent() || !name.equals(spec.path("name").asText()))
+        newName.filter(name ->
+                        renamedTo.isPresent() || !name.equals(spec.path("name").asString("")))
                 .ifPresent(name -> {
                     var networkConfig =
-                            spec.at("/cloudInit/networkConfig").asText().toLowerCase(Locale.ROOT);
+                            spec.at("/cloudInit/networkConfig")
+                                    .asString("")
+                                    .toLowerCase(Locale.ROOT);
                     boolean mayBeBoundToMac =
-                            !spec.at("/cloudInit/refreshNetwork").asBoolean()
-                                    || spec.path("nics").findValuesAsText("mac").stream()
+                            !spec.at("/cloudInit/refreshNetwork").asBoolean(false)
+                                    || spec.path("nics").findValuesAsString("mac").stream()
                                             .anyMatch(networkConfig::contains);
                     if (!keepsIdentity && spec.hasNonNull("cloudInit") && mayBeBoundToMac) {
                         session.err()

@@ -1,16 +1,17 @@
 package dev.belay.cli.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.Session;
+import dev.belay.input.CheckedJson;
 import java.io.IOException;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
 
 /** Implements {@code belay vm verify}, which compares and repairs the copies of mirrored disks. */
 @Command(
@@ -64,24 +65,24 @@ final class VmVerifyCommand extends VmSubcommand {
                                 new CliException(
                                         "Lost the connection to the server that was verifying the disks.",
                                         "Try again."));
-        var result = ApiClient.MAPPER.readTree(finalProgress.toJson());
+        var result = CheckedJson.read(() -> ApiClient.MAPPER.readTree(finalProgress.toJson()));
         var differingBytesByDisk = result.path("differingBytes");
-        boolean repaired = result.path("repaired").asBoolean();
-        boolean differ = differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
-        long lostBytes = result.path("lostBytes").asLong();
+        boolean repaired = result.path("repaired").asBoolean(false);
+        boolean differ = differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong(0) > 0);
+        long lostBytes = result.path("lostBytes").asLong(0);
         hasUnrepairedDifferences = (differ && !repaired) || lostBytes > 0;
         if (session.isJsonOutput()) {
             session.println(finalProgress.toJson());
             return;
         }
         for (var disk : differingBytesByDisk.properties()) {
-            long bytes = disk.getValue().asLong();
+            long bytes = disk.getValue().asLong(0);
             session.println(
                     "Disk '%s': the copies on %s and %s %s."
                             .formatted(
                                     disk.getKey(),
                                     finalProgress.server(),
-                                    result.path("peer").asText(),
+                                    result.path("peer").asString(""),
                                     bytes == 0
                                             ? "are identical"
                                             : "differ in at least %d bytes".formatted(bytes)));
@@ -89,7 +90,7 @@ final class VmVerifyCommand extends VmSubcommand {
         for (var server : result.path("unreadableBytes").properties()) {
             session.println(
                     "%d bytes were unreadable on %s."
-                            .formatted(server.getValue().asLong(), server.getKey()));
+                            .formatted(server.getValue().asLong(0), server.getKey()));
         }
         if (lostBytes > 0) {
             session.println(
@@ -107,17 +108,20 @@ final class VmVerifyCommand extends VmSubcommand {
                 ? "Rewritten from the other copy. Check the drive."
                 : "Repaired from the copy on %s. Check both servers' drives and memory. For what was overwritten, see: belay vm show %s"
                         .formatted(
-                                result.path("winner").asText(result.path("server").asText()), name);
+                                result.path("winner").asString(result.path("server").asString("")),
+                                name);
     }
 
     private String describeRemedy(JsonNode result) {
         if (!noRepair) {
             return "The repair has not completed. See: belay vm show " + name;
         }
-        return result.path("needsChoice").asBoolean()
+        return result.path("needsChoice").asBoolean(false)
                 ? "Nothing was changed. To repair from the copy on %1$s, run: belay vm verify %2$s --copy-on %1$s%nTo repair from the copy on %3$s, run: belay vm verify %2$s --copy-on %3$s"
                         .formatted(
-                                result.path("server").asText(), name, result.path("peer").asText())
+                                result.path("server").asString(""),
+                                name,
+                                result.path("peer").asString(""))
                 : "Nothing was changed. To repair the copies, run: belay vm verify " + name;
     }
 }

@@ -48,7 +48,7 @@ final class WaitOptions {
         defaultTimeoutSeconds =
                 Math.max(
                         DEFAULT_TIMEOUT_SECONDS,
-                        initialResponse.body().path("shutdownSeconds").asInt() + 30);
+                        initialResponse.body().path("shutdownSeconds").asInt(0) + 30);
         return awaitState(states, session, vmName, initialResponse);
     }
 

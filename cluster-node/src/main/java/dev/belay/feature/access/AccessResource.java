@@ -303,7 +303,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                         "vms",
                         Permissions.MAX_GLOBS,
                         element -> {
-                            var glob = element.node().asText();
+                            var glob = element.node().asString("");
                             if (!Permissions.GLOB_SYNTAX.matcher(glob).matches()) {
                                 fields.addError(
                                         element.field(),

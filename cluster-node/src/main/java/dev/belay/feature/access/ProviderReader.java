@@ -126,7 +126,7 @@ final class ProviderReader {
                         "scopes",
                         MAX_SCOPES,
                         element ->
-                                Optional.of(element.node().asText().strip())
+                                Optional.of(element.node().asString("").strip())
                                         .filter(scope -> !scope.isEmpty())),
                 fields.text("groupsClaim", MAX_TEXT_LENGTH).orElse("groups"),
                 readGroups(
@@ -149,7 +149,7 @@ final class ProviderReader {
     }
 
     private static Optional<String> readServer(FieldReader fields, FieldReader.Element element) {
-        var url = Optional.of(element.node().asText()).filter(SERVER.asMatchPredicate());
+        var url = Optional.of(element.node().asString("")).filter(SERVER.asMatchPredicate());
         if (url.isEmpty()) {
             fields.addError(element.field(), "expected a URL such as ldaps://dc1.example.org");
         }

@@ -5,7 +5,6 @@ import static dev.belay.decision.task.Activity.Subject.CLUSTER;
 import static dev.belay.decision.task.Activity.Subject.SERVER;
 import static dev.belay.decision.task.Activity.Subject.VM;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Directory;
 import dev.belay.decision.access.LoginProvider;
@@ -39,6 +38,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** Describes tasks, and the changes to servers, accounts and cluster-wide settings. */
 final class ClusterActivities {

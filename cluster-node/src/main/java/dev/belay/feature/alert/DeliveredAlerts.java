@@ -1,11 +1,8 @@
 package dev.belay.feature.alert;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.alert.AlertTracker;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.model.ServerName;
 import dev.belay.os.DurableFile;
@@ -23,6 +20,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Persists the delivered alerts whose problems are still open, so that the node does not resend
@@ -34,7 +34,6 @@ final class DeliveredAlerts {
 
     private static final ObjectMapper JSON =
             Mappers.fieldsOnlyBuilder()
-                    .addModule(new JavaTimeModule())
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .build();
 
@@ -65,17 +64,22 @@ final class DeliveredAlerts {
     AlertTracker read(ServerName self) {
         try {
             var entries =
-                    Files.exists(file) ? JSON.readTree(file.toFile()) : JSON.createArrayNode();
+                    Files.exists(file)
+                            ? CheckedJson.read(() -> JSON.readTree(file.toFile()))
+                            : JSON.createArrayNode();
             if (!entries.isArray()) {
                 throw new IOException("expected a list");
             }
             // Belay 0.4.0 did not record the sender.
             var sentHere =
                     entries.valueStream()
-                            .filter(entry -> entry.path(SENT_HERE).asBoolean())
-                            .map(entry -> entry.at("/concern/id").asText())
+                            .filter(entry -> entry.path(SENT_HERE).asBoolean(false))
+                            .map(entry -> entry.at("/concern/id").asString(""))
                             .collect(Collectors.toSet());
-            return AlertTracker.restore(List.of(JSON.treeToValue(entries, Alert[].class)))
+            return AlertTracker.restore(
+                            List.of(
+                                    CheckedJson.read(
+                                            () -> JSON.treeToValue(entries, Alert[].class))))
                     .withSender(self, sentHere);
         } catch (IOException e) {
             LOG.warn("cannot read {}: {}", file, e.getMessage());

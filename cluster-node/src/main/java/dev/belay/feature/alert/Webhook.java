@@ -3,8 +3,6 @@ package dev.belay.feature.alert;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.alert.Alert;
 import dev.belay.feature.alert.WebhookClient.Payload;
 import dev.belay.input.Mappers;
@@ -14,6 +12,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Formats alerts as HTTP requests for the service behind a webhook URL. An alert reports that a

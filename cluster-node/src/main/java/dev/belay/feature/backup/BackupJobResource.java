@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.Singletons;
@@ -39,6 +38,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import tools.jackson.databind.JsonNode;
 
 /** Serves {@code /backup-jobs}. */
 public record BackupJobResource(ApiContext api, BackupHistory history, BackupCatalog catalog)

@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.entity.Reply;
 import dev.belay.job.ProgressLine;
@@ -19,6 +18,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.SinkQueueWithCancel;
 import org.apache.pekko.stream.javadsl.Source;
+import tools.jackson.databind.JsonNode;
 
 /** Reads the progress stream of one unattended backup, and blocks until the backup ends. */
 final class BackupMonitor {

@@ -2,7 +2,6 @@ package dev.belay.feature.backup;
 
 import static java.util.stream.Collectors.toSet;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.vm.state.Vm;
@@ -17,6 +16,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Builds the parameters of a backup, including its directory name and the specification from which

@@ -251,8 +251,8 @@ record BackupStarter(
                 new StoredBackup(
                         new ServerName(line.server()),
                         line.backupDirectory(),
-                        line.result().path("mountPoint").asText(),
-                        line.result().path("fileSystem").asText(),
+                        line.result().path("mountPoint").asString(""),
+                        line.result().path("fileSystem").asString(""),
                         line.removedBackups());
         // The name may belong to another VM by now.
         var vmId =

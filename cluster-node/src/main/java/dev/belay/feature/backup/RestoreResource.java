@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.ServerFiles;
 import dev.belay.cluster.BackupHistory;
@@ -37,6 +36,7 @@ import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Reverts, clones and restores VMs from their snapshots and backups. A {@link BackupOwner} is the
@@ -214,7 +214,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         return (server, spec, _) -> {
             var filesWarning = new ServerFiles(spec, knownFiles::contains).warning();
             // The backup may have one of the VM's former names.
-            if (!name.equals(original) || !name.value().equals(spec.path("name").asText())) {
+            if (!name.equals(original) || !name.value().equals(spec.path("name").asString(""))) {
                 BackupDirectory.renameVmInSpec(spec, name.value(), name.equals(original));
             }
             return new SharedDiskRestore(api, spec, storage, original.value())
@@ -272,7 +272,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         return action.run(
                 server,
                 fields.withObjectProperty("specification"),
-                fields.path("restoredBytes").asLong());
+                fields.path("restoredBytes").asLong(0));
     }
 
     private VmRestorer restorer(HttpRequest request) {

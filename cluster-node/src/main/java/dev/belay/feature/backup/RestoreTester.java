@@ -153,7 +153,7 @@ record RestoreTester(ClusterReader reader, EntityRequests entities, ServerQuerie
             ProgressLine line) {
         var outcome =
                 line.done()
-                        ? line.result().path("passed").asBoolean()
+                        ? line.result().path("passed").asBoolean(false)
                                 ? RestoreTest.Outcome.PASSED
                                 : RestoreTest.Outcome.FAILED
                         : isDamaged(owner, backup)
@@ -167,7 +167,7 @@ record RestoreTester(ClusterReader reader, EntityRequests entities, ServerQuerie
                 FieldReader.toDisplayText(
                         (backup.snapshot() ? "Snapshot " + backup.name() + ": " : "")
                                 + line.error()
-                                        .orElse(line.result().path("detail").asText())
+                                        .orElse(line.result().path("detail").asString(""))
                                         .replace(" Nothing was changed.", ""),
                         MAX_DETAIL_LENGTH),
                 backup.series());

@@ -74,8 +74,8 @@ record ImportRequest(
                 field,
                 MAX_ENTRIES,
                 element -> {
-                    var text = element.node().asText();
-                    if (element.node().isTextual()
+                    var text = element.node().asString("");
+                    if (element.node().isString()
                             && text.length() <= MAX_TEXT_LENGTH
                             && text.chars().noneMatch(Character::isISOControl)) {
                         return Optional.of(text);

@@ -2,7 +2,6 @@ package dev.belay.feature.importing;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -34,6 +33,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Serves {@code /imports}, which creates VMs from another hypervisor's files. These files, called

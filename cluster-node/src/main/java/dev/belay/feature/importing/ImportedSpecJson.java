@@ -1,6 +1,5 @@
 package dev.belay.feature.importing;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.http.Json;
 import dev.belay.http.Problem;
 import dev.belay.http.RequestBody;
@@ -8,6 +7,7 @@ import dev.belay.input.DocumentParser;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecParser;
 import java.util.Locale;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Converts an imported VM's specification to the user-facing JSON format. The JSON contains only

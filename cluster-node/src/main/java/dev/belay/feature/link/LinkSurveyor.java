@@ -1,6 +1,5 @@
 package dev.belay.feature.link;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.Singletons;
 import dev.belay.cluster.liveness.LinkReportExchange;
@@ -9,6 +8,7 @@ import dev.belay.decision.link.LinkReport;
 import dev.belay.decision.link.LinkSurvey;
 import dev.belay.decision.status.Concern;
 import dev.belay.feature.NodeContext;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.link.LocalLinks;
 import dev.belay.model.ServerName;
@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Gatherers;
+import tools.jackson.databind.DeserializationFeature;
 
 /** Collects the reachable nodes' reports about their links. */
 final class LinkSurveyor {
@@ -84,12 +85,15 @@ final class LinkSurveyor {
         try {
             return node.model().isReachable(peer.name())
                     ? Optional.of(
-                            Mappers.PLAIN
-                                    .readerFor(LinkReport.class)
-                                    .without(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-                                    .readValue(
-                                            LinkReportExchange.fetch(
-                                                    peer, node.livenessPort().port())))
+                            CheckedJson.read(() ->
+                                    Mappers.PLAIN
+                                            .readerFor(LinkReport.class)
+                                            .without(
+                                                    DeserializationFeature
+                                                            .FAIL_ON_UNKNOWN_PROPERTIES)
+                                            .readValue(
+                                                    LinkReportExchange.fetch(
+                                                            peer, node.livenessPort().port()))))
                     : Optional.empty();
         } catch (IOException _) {
             // A node that does not respond has a concern of its own.

@@ -1,6 +1,5 @@
 package dev.belay.feature.site;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Replication;
 import dev.belay.decision.Replication.Role;
@@ -37,6 +36,7 @@ import java.util.UUID;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import tools.jackson.databind.JsonNode;
 
 /** Serves {@code /replications}, apart from takeovers. */
 record ReplicationResource(SiteContext context, SiteMonitor monitor) implements Resource {
@@ -204,7 +204,7 @@ record ReplicationResource(SiteContext context, SiteMonitor monitor) implements 
                                 replyTo ->
                                         new ServerQueryHandler.TestStandby(own.id(), spec, replyTo))
                         .map(line ->
-                                line.done() && !line.result().path("passed").asBoolean()
+                                line.done() && !line.result().path("passed").asBoolean(false)
                                         ? ProgressLine.failed(
                                                 "The standby of %s failed its test. %s"
                                                         .formatted(
@@ -212,7 +212,7 @@ record ReplicationResource(SiteContext context, SiteMonitor monitor) implements 
                                                                 ReplyAwaiter.asSentence(
                                                                         line.result()
                                                                                 .path("detail")
-                                                                                .asText())))
+                                                                                .asString(""))))
                                         : line);
         return context.api()
                 .tasks()

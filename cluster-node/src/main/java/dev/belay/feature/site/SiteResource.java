@@ -361,7 +361,7 @@ public final class SiteResource implements Resource {
                         field,
                         SiteMessages.MAX_ADDRESSES,
                         element -> {
-                            var text = element.node().asText();
+                            var text = element.node().asString("");
                             var value =
                                     Optional.of(text)
                                             .filter(_ ->

@@ -4,6 +4,7 @@ import dev.belay.cluster.JournalFeed;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.http.HandlerGroup;
 import dev.belay.http.Json;
+import dev.belay.input.CheckedJson;
 import dev.belay.model.WireNames;
 import dev.belay.os.FutureFailures;
 import java.io.IOException;
@@ -120,23 +121,24 @@ record EventHistory(JournalFeed feed) {
 
     private static Item parse(String line) {
         try {
-            var json = Json.MAPPER.readTree(line);
+            var json = CheckedJson.read(() -> Json.MAPPER.readTree(line));
             var view =
                     new EventView(
-                            json.path("offset").asLong(),
-                            json.path("entity").asText(),
-                            json.path("kind").asText(),
-                            json.path("name").asText(),
-                            json.path("sequenceNr").asLong(),
-                            Optional.ofNullable(json.path("at").textValue()).map(Instant::parse),
+                            json.path("offset").asLong(0),
+                            json.path("entity").asString(""),
+                            json.path("kind").asString(""),
+                            json.path("name").asString(""),
+                            json.path("sequenceNr").asLong(0),
+                            Optional.ofNullable(json.path("at").stringValue(null))
+                                    .map(Instant::parse),
                             json.withObjectProperty("event"));
             var requester =
                     Optional.of(view.event())
                             .filter(event ->
                                     event.path("type")
-                                            .asText()
+                                            .asString("")
                                             .equals(WireNames.of(AuditRecord.class)))
-                            .map(event -> event.path("who").asText());
+                            .map(event -> event.path("who").asString(""));
             return new Item(view.offset(), view.entity(), view.at(), requester, false, () -> view);
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -1,7 +1,5 @@
 package dev.belay.feature.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.http.Json;
 import dev.belay.model.JournalEvent;
@@ -9,6 +7,8 @@ import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * An event from the cluster log, as the API shows it.
@@ -46,7 +46,7 @@ public record EventView(
         // These are not secrets to the API, but often hold some, which must not outlive their VM.
         for (var field : List.of("userData", "networkConfig")) {
             view.event().findParents(field).stream()
-                    .filter(parent -> parent.path(field).isTextual())
+                    .filter(parent -> parent.path(field).isString())
                     .forEach(parent -> ((ObjectNode) parent).put(field, "(not archived)"));
         }
         return Json.serialize(view);

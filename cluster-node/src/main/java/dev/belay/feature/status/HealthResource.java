@@ -1,6 +1,5 @@
 package dev.belay.feature.status;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.status.Concern;
 import dev.belay.http.ApiContext;
@@ -17,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Serves {@code /health}. The liveness check succeeds whenever this process responds. The readiness

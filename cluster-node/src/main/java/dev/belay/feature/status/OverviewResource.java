@@ -1,6 +1,5 @@
 package dev.belay.feature.status;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.liveness.NodeReport;
@@ -33,6 +32,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Serves the cluster overview, the list of concerns (open problems), and forecasts of what would

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -21,6 +20,7 @@ import dev.belay.model.VmName;
 import dev.belay.os.TimeMark;
 import dev.belay.replica.ComparisonRequest;
 import dev.belay.server.ServerQueryHandler;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
@@ -69,7 +69,7 @@ record CopyComparer(
     }
 
     private Source<ProgressLine, NotUsed> finish(ReplicaIds.Pair pair, ProgressLine last)
-            throws JsonProcessingException {
+            throws IOException {
         var result = ComparisonField.removeFrom(last);
         return Source.completionStage(record(pair, result))
                 .flatMapConcat(failure ->

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.backup.BackupJobs;
@@ -30,6 +29,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Serves {@code POST /plan}, which judges several creations, changes and deletions together, and
@@ -168,14 +168,17 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
         for (var spec : plan.path("vms")) {
             steps.add(
                     new Step(
-                            VmResource.parseName(spec.path("name").asText().strip()),
+                            VmResource.parseName(spec.path("name").asString("").strip()),
                             Optional.of(
                                     HttpEntities.create(
                                             ContentTypes.APPLICATION_JSON, spec.toString()))));
         }
         plan.path("delete")
                 .forEach(name ->
-                        steps.add(new Step(VmResource.parseName(name.asText()), Optional.empty())));
+                        steps.add(
+                                new Step(
+                                        VmResource.parseName(name.asString("")),
+                                        Optional.empty())));
         if (!plan.isObject()
                 || !plan.propertyStream()
                         .allMatch(field ->
@@ -201,7 +204,9 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
                 .valueStream()
                 .limit(BackupJobs.MAX_ENTRIES)
                 .forEach(job ->
-                        tags.put(FieldReader.toDisplayText(job.path("name").asText()), tagOf(job)));
+                        tags.put(
+                                FieldReader.toDisplayText(job.path("name").asString("")),
+                                tagOf(job)));
         var before =
                 handler.reader().vms().stream()
                         .collect(
@@ -237,7 +242,7 @@ record PlanHandler(VmCreationHandler handler, Admission admission) {
 
     /** Only a valid tag can match a VM's, and it needs no cleaning for display. */
     private static Optional<String> tagOf(JsonNode job) {
-        return Optional.ofNullable(job.path("tag").textValue())
+        return Optional.ofNullable(job.path("tag").stringValue(null))
                 .map(tag ->
                         VmMetadataReader.LABEL_PATTERN.matcher(tag).matches()
                                 ? tag

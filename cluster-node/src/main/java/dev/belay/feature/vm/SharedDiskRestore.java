@@ -1,7 +1,5 @@
 package dev.belay.feature.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -23,6 +21,8 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.apache.pekko.stream.javadsl.Source;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Writes a backup's images to new disks on shared storage, before any VM refers to them. The
@@ -58,7 +58,7 @@ public final class SharedDiskRestore {
         var level =
                 revertedVm
                         .map(vm -> vm.spec().level().name())
-                        .orElse(spec.path("level").asText("restart"));
+                        .orElse(spec.path("level").asString("restart"));
         if (!targets.isEmpty() && !level.equalsIgnoreCase("restart")) {
             throw ProblemException.conflict(
                     "Level %s requires mirrored disks.%s"
@@ -79,7 +79,7 @@ public final class SharedDiskRestore {
     }
 
     private static String text(JsonNode disk, String field) {
-        return disk.path(field).asText();
+        return disk.path(field).asString("");
     }
 
     public boolean isNeeded() {
@@ -172,7 +172,7 @@ public final class SharedDiskRestore {
                         targetOf(disk),
                         image,
                         text(disk, "format").equals("raw") ? "raw" : "qcow2",
-                        disk.path("sizeMiB").asLong() << 20,
+                        disk.path("sizeMiB").asLong(0) << 20,
                         acceptsUnsafeMount);
         return new ServerJobs(api.servers())
                 .start(server, replyTo -> new ServerQueryHandler.WriteSharedDisk(copy, replyTo));

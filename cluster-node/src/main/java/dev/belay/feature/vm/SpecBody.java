@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
 import dev.belay.model.spec.VmSpec;
@@ -9,6 +8,7 @@ import dev.belay.spec.SpecParser;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Reads VM specifications from a request body. */
 final class SpecBody {

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.vm.placement.PluggableLayout;
 import dev.belay.http.Json;
 import dev.belay.input.FieldReader;
@@ -11,6 +10,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.stream.IntStream;
+import tools.jackson.databind.JsonNode;
 
 /** Compares an existing VM's specification with a requested specification. */
 final class SpecDifferences {
@@ -31,7 +31,7 @@ final class SpecDifferences {
             return value.isNull()
                     ? "not set"
                     : FieldReader.toDisplayText(
-                            value.isValueNode() ? value.asText() : value.toString(), 200);
+                            value.isValueNode() ? value.asString("") : value.toString(), 200);
         }
     }
 
@@ -78,8 +78,8 @@ final class SpecDifferences {
         }
         if (actual.isObject() && requested.isObject()) {
             var names = new LinkedHashSet<String>();
-            actual.fieldNames().forEachRemaining(names::add);
-            requested.fieldNames().forEachRemaining(names::add);
+            names.addAll(actual.propertyNames());
+            names.addAll(requested.propertyNames());
             names.forEach(name ->
                     compare(
                             field.isEmpty() ? name : field + "." + name,
@@ -103,7 +103,7 @@ final class SpecDifferences {
     }
 
     private static boolean isStringArray(JsonNode list) {
-        return list.path(0).isTextual();
+        return list.path(0).isString();
     }
 
     private static JsonNode nullIfMissing(JsonNode value) {

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DeviceIdentity;
@@ -24,6 +23,7 @@ import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Reverts a VM to a backup, or creates a new VM from a backup. */
 public final class VmRestorer {

@@ -2,7 +2,6 @@ package dev.belay.feature.vm;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.Replication;
 import dev.belay.decision.SyncStage;
@@ -48,6 +47,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import tools.jackson.databind.annotation.JsonSerialize;
 
 /**
  * A VM as the API shows it. The JSON contains every field, with null for absent values. Only an

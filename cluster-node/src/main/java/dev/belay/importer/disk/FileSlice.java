@@ -1,6 +1,5 @@
 package dev.belay.importer.disk;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.importer.ImportException;
 import dev.belay.input.FieldReader;
 import dev.belay.qemu.host.StoredJson;
@@ -17,6 +16,7 @@ import java.util.Enumeration;
 import java.util.List;
 import org.apache.commons.io.function.Uncheck;
 import org.apache.commons.io.input.BoundedInputStream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A readable range of bytes: a file, a block device, or a member of a tar file.

@@ -2,9 +2,6 @@ package dev.belay.importer.disk;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.importer.ImportException;
 import dev.belay.input.FieldReader;
 import dev.belay.qemu.host.QemuSettings;
@@ -26,6 +23,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * An imported disk image and its parent (backing) images. The files are untrusted, so this class
@@ -129,7 +129,7 @@ record ImageChain(List<Layer> layers) {
             var descriptor = readVmdkDescriptor(file, layerFormat);
             throwIfDefective(file, descriptor.flatMap(VmdkDescriptor::defect));
             var info = queryImageInfo(settings, file, layerFormat);
-            long size = info.path("virtual-size").asLong();
+            long size = info.path("virtual-size").asLong(0);
             throwIfDefective(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(size)));
             var formatDetails = info.at("/format-specific/data");
             if (!expectedContentId.isMissingNode()
@@ -140,7 +140,7 @@ record ImageChain(List<Layer> layers) {
             var parentName =
                     descriptor
                             .flatMap(VmdkDescriptor::parentPath)
-                            .orElse(info.path("backing-filename").asText());
+                            .orElse(info.path("backing-filename").asString(""));
             boolean isDelta = !parentName.isEmpty() && isEsxiDelta(formatDetails);
             layers.add(
                     new Layer(
@@ -156,7 +156,7 @@ record ImageChain(List<Layer> layers) {
             reference = file.path().resolveSibling(parentName).normalize().toString();
             file = findParent(file, List.of(parentName), allowedDirectory, layers.size());
             var declaredFormat =
-                    Optional.ofNullable(info.path("backing-filename-format").textValue())
+                    Optional.ofNullable(info.path("backing-filename-format").stringValue(null))
                             .or(() -> formatFromExtension(parentName));
             if (declaredFormat.isEmpty() && !probeFormat(file).equals("raw")) {
                 throw new ImportException(
@@ -182,7 +182,7 @@ record ImageChain(List<Layer> layers) {
     }
 
     private static boolean isEsxiDelta(JsonNode formatDetails) {
-        var types = formatDetails.path("extents").findValuesAsText("format");
+        var types = formatDetails.path("extents").findValuesAsString("format");
         return !types.isEmpty() && Set.of("VMFSSPARSE", "SESPARSE").containsAll(types);
     }
 
@@ -319,18 +319,18 @@ record ImageChain(List<Layer> layers) {
         var extentsByOffset = new TreeMap<>(Map.of(0L, file));
         long start = 0;
         for (var extent : extents) {
-            var name = extent.path("filename").asText();
+            var name = extent.path("filename").asString("");
             var isSameFile =
                     file.isArchiveMember()
                             ? name.startsWith("json:")
                             : name.equals(file.path().toString());
             var extentFile = isSameFile ? file : resolveExtent(file, name, allowedDirectory);
-            boolean isFlat = Set.of("FLAT", "VMFS").contains(extent.path("format").asText());
-            if (isFlat && extentFile.length() < extent.path("virtual-size").asLong()) {
+            boolean isFlat = Set.of("FLAT", "VMFS").contains(extent.path("format").asString(""));
+            if (isFlat && extentFile.length() < extent.path("virtual-size").asLong(0)) {
                 throw truncatedError(extentFile);
             }
             extentsByOffset.put(start, extentFile);
-            start += extent.path("virtual-size").asLong();
+            start += extent.path("virtual-size").asLong(0);
         }
         return extentsByOffset;
     }

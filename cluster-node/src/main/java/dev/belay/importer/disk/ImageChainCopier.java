@@ -1,7 +1,5 @@
 package dev.belay.importer.disk;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.NullNode;
 import dev.belay.importer.disk.ImageChain.Layer;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
@@ -15,6 +13,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.DoubleConsumer;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.NullNode;
 
 /**
  * Flattens a disk image and its parents into a raw file. QEMU converts the base layers. This class

@@ -1,10 +1,10 @@
 package dev.belay.qemu.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.Qcow2Tables;
 import dev.belay.replica.HypervisorException;
 import java.util.BitSet;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Records which chunks of a disk image may hold nonzero data. The bitmap takes 64 KiB per TiB,
@@ -22,13 +22,13 @@ final class DataMap {
      * extent's length.
      */
     void add(JsonNode extent) {
-        long length = extent.path("length").asLong();
+        long length = extent.path("length").asLong(0);
         // Extents must be contiguous, because data in a gap would silently be left out of the
         // backup.
         if (extent.path("start").asLong(-1) != imageSize || length <= 0) {
             throw new HypervisorException("qemu-img reported an invalid extent: " + extent, true);
         }
-        if (!extent.path("zero").asBoolean()) {
+        if (!extent.path("zero").asBoolean(false)) {
             chunks.set(chunkAt(imageSize), chunkAt(imageSize + length - 1) + 1);
             dataBytes += length;
         }

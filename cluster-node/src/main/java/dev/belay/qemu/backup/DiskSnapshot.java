@@ -2,8 +2,6 @@ package dev.belay.qemu.backup;
 
 import static java.util.stream.Collectors.toSet;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
@@ -18,6 +16,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A point-in-time view of the disks in a QEMU storage daemon, while the guest keeps writing to
@@ -136,8 +136,9 @@ final class DiskSnapshot {
     private long diskSize(int diskIndex) {
         return queryBlockNodes()
                 .valueStream()
-                .filter(blockNode -> blockNode.path("node-name").asText().equals("leg" + diskIndex))
-                .mapToLong(blockNode -> blockNode.path("image").path("virtual-size").asLong())
+                .filter(blockNode ->
+                        blockNode.path("node-name").asString("").equals("leg" + diskIndex))
+                .mapToLong(blockNode -> blockNode.path("image").path("virtual-size").asLong(0))
                 .findFirst()
                 .orElseThrow(() ->
                         new HypervisorException(
@@ -205,13 +206,15 @@ final class DiskSnapshot {
     }
 
     private static Set<String> nodeNamesOf(JsonNode nodes) {
-        return nodes.valueStream().map(node -> node.path("node-name").asText()).collect(toSet());
+        return nodes.valueStream()
+                .map(node -> node.path("node-name").asString(""))
+                .collect(toSet());
     }
 
     private Set<String> queryExportIds() {
         return runQmp("query-block-exports", QmpClient.arguments())
                 .valueStream()
-                .map(export -> export.path("id").asText())
+                .map(export -> export.path("id").asString(""))
                 .collect(toSet());
     }
 

@@ -1,10 +1,11 @@
 package dev.belay.qemu.disk;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.replica.CopyJudge;
 import dev.belay.decision.replica.CopyStamp;
 import dev.belay.decision.replica.CopyStamp.FileIdentity;
+import dev.belay.input.CheckedJson;
+import dev.belay.input.CheckedJson.InvalidJsonException;
 import dev.belay.model.VmName;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.QemuSettings;
@@ -47,9 +48,10 @@ final class CopyStamps {
     static Optional<CopyStamp> read(Path directory) throws IOException {
         try {
             return Optional.ofNullable(
-                    StoredJson.MAPPER.readValue(
-                            Files.readAllBytes(file(directory)), CopyStamp.class));
-        } catch (NoSuchFileException | JsonProcessingException _) {
+                    CheckedJson.read(() ->
+                            StoredJson.MAPPER.readValue(
+                                    Files.readAllBytes(file(directory)), CopyStamp.class)));
+        } catch (NoSuchFileException | InvalidJsonException _) {
             return Optional.empty();
         }
     }

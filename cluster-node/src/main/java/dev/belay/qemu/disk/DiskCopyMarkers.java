@@ -2,6 +2,7 @@ package dev.belay.qemu.disk;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.input.CheckedJson;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -317,7 +318,8 @@ final class DiskCopyMarkers {
 
     private static <T> Optional<T> read(Path file, Class<T> type) throws IOException {
         return Files.exists(file)
-                ? Optional.of(StoredJson.MAPPER.readValue(file.toFile(), type))
+                ? Optional.of(
+                        CheckedJson.read(() -> StoredJson.MAPPER.readValue(file.toFile(), type)))
                 : Optional.empty();
     }
 }

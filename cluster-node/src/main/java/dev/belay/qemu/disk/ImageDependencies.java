@@ -40,8 +40,8 @@ public record ImageDependencies(
             return new ImageDependencies(List.of(path), List.of(), List.of());
         }
         var chain = new QemuImg(settings).backingChain(disk, path);
-        var locations = new LinkedHashSet<>(chain.findValuesAsText("filename"));
-        chain.forEach(image -> locations.add(image.at(DATA_FILE_JSON_POINTER).asText()));
+        var locations = new LinkedHashSet<>(chain.findValuesAsString("filename"));
+        chain.forEach(image -> locations.add(image.at(DATA_FILE_JSON_POINTER).asString("")));
         var files = locations.stream().filter(location -> location.startsWith("/")).toList();
         boolean isWritable = disk.kind() != DiskKind.EPHEMERAL && !disk.readOnly();
         for (var file : files) {
@@ -49,7 +49,7 @@ public record ImageDependencies(
                 rejectPrivateFile(settings, disk, Path.of(file));
             }
         }
-        var dataFile = chain.path(0).at(DATA_FILE_JSON_POINTER).asText();
+        var dataFile = chain.path(0).at(DATA_FILE_JSON_POINTER).asString("");
         boolean writesDataFile = isWritable && files.contains(dataFile);
         if (writesDataFile && !parentDirectory(dataFile).equals(parentDirectory(path))) {
             throw new HypervisorException(

@@ -1,7 +1,5 @@
 package dev.belay.qemu.disk;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ByteProgress;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
@@ -18,6 +16,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /** Runs {@code qemu-img} to inspect, copy and merge disk files. All instance methods block. */
 public final class QemuImg {
@@ -44,7 +44,7 @@ public final class QemuImg {
     public long sizeBytes(DiskSpec disk) {
         long imageBytes =
                 disk.path()
-                        .map(path -> querySource(disk, path, "info").path("virtual-size").asLong())
+                        .map(path -> querySource(disk, path, "info").path("virtual-size").asLong(0))
                         .orElse(0L);
         return Math.max(imageBytes, disk.sizeMiB() * MIB);
     }
@@ -52,7 +52,7 @@ public final class QemuImg {
     /** Returns the space that a raw file occupies on this server. */
     long allocatedBytes(String diskName, Path file) {
         var rawDisk = new DiskSpec(diskName, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
-        return query(rawDisk, file.toString(), "info").path("actual-size").asLong();
+        return query(rawDisk, file.toString(), "info").path("actual-size").asLong(0);
     }
 
     /** Returns the space that an uncompressed copy of a backup's image needs. */
@@ -69,7 +69,7 @@ public final class QemuImg {
      * qemu-img measure} excludes holes only for that format.
      */
     public long dataBytes(DiskSpec disk, String image) {
-        return querySource(disk, image, "measure", "-O", "qcow2").path("required").asLong();
+        return querySource(disk, image, "measure", "-O", "qcow2").path("required").asLong(0);
     }
 
     private JsonNode querySource(DiskSpec disk, String image, String... command) {
@@ -105,7 +105,7 @@ public final class QemuImg {
                 run("be read from " + image, disk.name(), tool.withStallTimeout(stallTimeout), 0);
         try {
             return StoredJson.MAPPER.readTree(output);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new HypervisorException("qemu-img returned invalid output for " + image, true);
         }
     }
@@ -170,10 +170,10 @@ public final class QemuImg {
                         new DiskSpec(diskName, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
                         overlay.toString(),
                         "info");
-        var recordedBackingFile = info.path("backing-filename").asText();
+        var recordedBackingFile = info.path("backing-filename").asString("");
         if (!(recordedBackingFile.equals(backingFile.getFileName().toString())
                         || recordedBackingFile.equals(backingFile.toString()))
-                || !info.path("backing-filename-format").asText().equals(backingFormat)
+                || !info.path("backing-filename-format").asString("").equals(backingFormat)
                 || info.at("/format-specific/data").has("data-file")) {
             throw new HypervisorException(
                     "Overlay %s of disk '%s' was altered: it must depend only on %s. It was not merged. Inspect it with qemu-img info."

@@ -2,9 +2,7 @@ package dev.belay.qemu.guest;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.CheckedJson;
 import dev.belay.input.Mappers;
 import dev.belay.qemu.qmp.QmpLineReader;
 import java.io.IOException;
@@ -20,6 +18,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * One session with the QEMU guest agent, which runs commands inside the guest. Its replies come
@@ -88,7 +89,7 @@ public final class GuestAgent implements AutoCloseable {
         long syncId = ThreadLocalRandom.current().nextLong(1, Integer.MAX_VALUE);
         send("guest-sync", JSON.createObjectNode().put("id", syncId));
         for (var line = 0; line < MAX_STALE_LINES; line++) {
-            if (readReply().path("return").asLong() == syncId) {
+            if (readReply().path("return").asLong(0) == syncId) {
                 return;
             }
         }
@@ -97,7 +98,7 @@ public final class GuestAgent implements AutoCloseable {
 
     public Instant guestTime() throws IOException {
         send("guest-get-time", JSON.createObjectNode());
-        return Instant.EPOCH.plusNanos(readReply().path("return").asLong());
+        return Instant.EPOCH.plusNanos(readReply().path("return").asLong(0));
     }
 
     public void setGuestTime(Instant now) throws IOException {
@@ -107,7 +108,7 @@ public final class GuestAgent implements AutoCloseable {
         if (!reply.has("return")) {
             throw new IOException(
                     "the request to set the clock was refused: "
-                            + reply.path("error").path("desc").asText());
+                            + reply.path("error").path("desc").asString(""));
         }
     }
 
@@ -128,19 +129,19 @@ public final class GuestAgent implements AutoCloseable {
         var reply = execute("guest-fsfreeze-thaw");
         if (reply.has("return")) {
             return Optional.of("the guest agent found no frozen file system")
-                    .filter(_ -> reply.path("return").asInt() == 0);
+                    .filter(_ -> reply.path("return").asInt(0) == 0);
         }
         if (areFileSystemsFrozen()) {
             throw refusalException(reply);
         }
         return Optional.of(
-                "the guest agent reported: " + reply.path("error").path("desc").asText());
+                "the guest agent reported: " + reply.path("error").path("desc").asString(""));
     }
 
     /** Returns false if the agent does not support freezing. */
     public boolean areFileSystemsFrozen() throws IOException {
         send("guest-fsfreeze-status", JSON.createObjectNode());
-        return readReply().path("return").asText().equals("frozen");
+        return readReply().path("return").asString("").equals("frozen");
     }
 
     /** Asks the guest to power off. The agent sends no reply on success. */
@@ -165,7 +166,7 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     private static IOException refusalException(JsonNode reply) {
-        return new IOException("request refused: " + reply.path("error").path("desc").asText());
+        return new IOException("request refused: " + reply.path("error").path("desc").asString(""));
     }
 
     private void send(String command, ObjectNode arguments) throws IOException {
@@ -180,7 +181,7 @@ public final class GuestAgent implements AutoCloseable {
         try {
             var line = lineReader.readLine();
             if (line != null) {
-                return JSON.readTree(line);
+                return CheckedJson.read(() -> JSON.readTree(line));
             }
         } catch (AsynchronousCloseException e) {
             throw new IOException(

@@ -74,7 +74,7 @@ public final class GuestStopMonitor {
         }
         client.execute("query-status", COMMAND_TIMEOUT)
                 .whenComplete((reply, _) -> {
-                    var status = reply == null ? "" : reply.path("status").asText();
+                    var status = reply == null ? "" : reply.path("status").asString("");
                     if (status.equals(STATUS_INTERNAL_ERROR)) {
                         onInternalError.run();
                     } else if (reply == null

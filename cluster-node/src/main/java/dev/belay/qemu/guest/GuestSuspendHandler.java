@@ -59,7 +59,7 @@ public final class GuestSuspendHandler {
                                 STATUS_CHECK_EXECUTOR)
                         .thenCompose(reply -> reply)
                         .whenComplete((reply, _) -> {
-                            var status = reply == null ? "" : reply.path("status").asText();
+                            var status = reply == null ? "" : reply.path("status").asString("");
                             wakeFailed = status.equals(STATUS_SUSPENDED);
                             if (!status.equals("running")) {
                                 wakeWithRetries(suspendNumber);

@@ -1,11 +1,12 @@
 package dev.belay.qemu.host;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.databind.module.SimpleModule;
 import dev.belay.format.MissingFieldDefaults;
 import dev.belay.input.Mappers;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
 
 /** The JSON mapper for state that a node saves in files and reads back after a restart. */
 public final class StoredJson {
@@ -15,18 +16,17 @@ public final class StoredJson {
 
     /** Creates a mapper that uses default values for missing fields. */
     private static ObjectMapper createMapper() {
-
-        return createBaseMapper()
-                .registerModule(
+        return baseBuilder()
+                .addModule(
                         new SimpleModule()
                                 .setDeserializerModifier(
-                                        new MissingFieldDefaults(createBaseMapper())));
+                                        new MissingFieldDefaults(baseBuilder().build())))
+                .build();
     }
 
-    private static ObjectMapper createBaseMapper() {
+    private static JsonMapper.Builder baseBuilder() {
         return Mappers.fieldsOnlyBuilder()
                 .configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false)
-                .enable(SerializationFeature.INDENT_OUTPUT)
-                .build();
+                .enable(SerializationFeature.INDENT_OUTPUT);
     }
 }

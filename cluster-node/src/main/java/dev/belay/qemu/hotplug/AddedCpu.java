@@ -1,12 +1,12 @@
 package dev.belay.qemu.hotplug;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.util.Comparator;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A CPU. CPUs fill the places in order, as those of a QEMU that starts with more of them do. */
 record AddedCpu(Replica replica, PairQmp qmp, int index) implements Device {
@@ -25,8 +25,8 @@ record AddedCpu(Replica replica, PairQmp qmp, int index) implements Device {
                 .valueStream()
                 .sorted(
                         Comparator.<JsonNode>comparingInt(
-                                        place -> place.at("/props/socket-id").asInt())
-                                .thenComparingInt(place -> place.at("/props/core-id").asInt()))
+                                        place -> place.at("/props/socket-id").asInt(0))
+                                .thenComparingInt(place -> place.at("/props/core-id").asInt(0)))
                 .skip(index)
                 .findFirst()
                 .orElse(QmpClient.arguments());
@@ -41,7 +41,7 @@ record AddedCpu(Replica replica, PairQmp qmp, int index) implements Device {
         replica.saveDevices(replica.spec().withCpus(index + 1), replica.taps());
         qmp.run(
                 "device_add",
-                position.put("driver", place.path("type").asText()).put("id", "cpu" + index));
+                position.put("driver", place.path("type").asString("")).put("id", "cpu" + index));
     }
 
     @Override

@@ -69,7 +69,9 @@ final class AddedDisk implements Device {
                 QemuCommand.localCopyNode(
                         settings, replicaId.epoch(), wanted, index, replica.manifest().nbdPort());
         qmp.run("blockdev-add", localCopy);
-        qmp.run("blockdev-add", QemuCommand.topNode(index, localCopy.path("node-name").asText()));
+        qmp.run(
+                "blockdev-add",
+                QemuCommand.topNode(index, localCopy.path("node-name").asString("")));
         new GuestDevices(qmp).add(deviceArgs());
         Files.deleteIfExists(createdMarker());
     }

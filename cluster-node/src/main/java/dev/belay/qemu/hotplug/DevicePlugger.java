@@ -2,6 +2,7 @@ package dev.belay.qemu.hotplug;
 
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.input.CheckedJson;
 import dev.belay.model.spec.DeviceCounts;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.host.QemuSettings;
@@ -37,7 +38,8 @@ public record DevicePlugger(
         var file = replica.files().hotplugResult();
         var result =
                 Files.exists(file)
-                        ? StoredJson.MAPPER.readValue(file.toFile(), Result.class)
+                        ? CheckedJson.read(
+                                () -> StoredJson.MAPPER.readValue(file.toFile(), Result.class))
                         : null;
         if (result == null || result.attempt() < request.attempt()) {
             result = attempt(request);

@@ -1,9 +1,9 @@
 package dev.belay.qemu.hotplug;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQmp;
 import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Adds devices to QEMU with the options that its command line would have had. */
 record GuestDevices(PairQmp qmp) {
@@ -14,8 +14,8 @@ record GuestDevices(PairQmp qmp) {
 
     boolean has(List<String> deviceArgs) {
         return qmp.run("qom-list", QmpClient.arguments().put("path", "/machine/peripheral"))
-                .findValuesAsText("name")
-                .contains(toProperties(deviceArgs).path("id").asText());
+                .findValuesAsString("name")
+                .contains(toProperties(deviceArgs).path("id").asString(""));
     }
 
     private static ObjectNode toProperties(List<String> deviceArgs) {

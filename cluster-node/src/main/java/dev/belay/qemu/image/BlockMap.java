@@ -1,11 +1,11 @@
 package dev.belay.qemu.image;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
+import tools.jackson.databind.JsonNode;
 
 /** Streams the output of {@code qemu-img map}, which may have millions of ranges. */
 public final class BlockMap {
@@ -47,7 +47,7 @@ public final class BlockMap {
         return QemuImgCommand.of(settings, "map", "--output=json")
                 .withArgs(imageArgs.toArray(String[]::new))
                 .toExtentReadingTool(extent -> {
-                    if (extent.path("data").asBoolean()) {
+                    if (extent.path("data").asBoolean(false)) {
                         rangeConsumer.accept(toRange(extent));
                     }
                 })
@@ -55,13 +55,13 @@ public final class BlockMap {
     }
 
     private static Range toRange(JsonNode extent) {
-        long length = extent.path("length").asLong();
+        long length = extent.path("length").asLong(0);
         return new Range(
-                extent.path("start").asLong(),
+                extent.path("start").asLong(0),
                 length,
-                extent.path("depth").asInt(),
-                extent.has("offset") ? extent.path("offset").asLong() + length : 0,
-                extent.path("zero").asBoolean(),
-                extent.path("compressed").asBoolean());
+                extent.path("depth").asInt(0),
+                extent.has("offset") ? extent.path("offset").asLong(0) + length : 0,
+                extent.path("zero").asBoolean(false),
+                extent.path("compressed").asBoolean(false));
     }
 }

@@ -1,7 +1,5 @@
 package dev.belay.qemu.image;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ImageNames;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Tool;
@@ -14,6 +12,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Checks whether a VM's disk files, source images and ISOs can be used on this server. All methods
@@ -110,7 +110,7 @@ public final class ImageCheck {
                             .formatted(description, disk.format(), info.result().errorMessage()));
             return problems;
         }
-        long size = info.json().path("virtual-size").asLong();
+        long size = info.json().path("virtual-size").asLong(0);
         if (size <= 0) {
             problems.add(description + " is empty.");
         }
@@ -166,7 +166,7 @@ public final class ImageCheck {
                             ? Optional.of(
                                     "is in use: another program has it open for writing. Stop that program or use a copy of the file.")
                             : truncationCheck.findProblem(
-                                    Path.of(file), info.json().path("format").asText(format));
+                                    Path.of(file), info.json().path("format").asString(format));
             if (reason.isPresent()) {
                 var backingClause =
                         file.equals(path)
@@ -177,8 +177,8 @@ public final class ImageCheck {
             var image = info.json();
             file =
                     image.path("full-backing-filename")
-                            .asText(image.path("backing-filename").asText());
-            format = image.path("backing-filename-format").asText("");
+                            .asString(image.path("backing-filename").asString(""));
+            format = image.path("backing-filename-format").asString("");
         }
         return Optional.empty();
     }
@@ -225,7 +225,7 @@ public final class ImageCheck {
             var file =
                     currentImage
                             .path("full-backing-filename")
-                            .asText(currentImage.path("backing-filename").asText());
+                            .asString(currentImage.path("backing-filename").asString(""));
             // There is no further backing file, or it is a URL that QEMU resolves itself.
             if (!file.startsWith("/")) {
                 return Optional.empty();
@@ -235,7 +235,7 @@ public final class ImageCheck {
             }
             currentImage =
                     queryInfoIgnoringLock(
-                                    file, currentImage.path("backing-filename-format").asText(""))
+                                    file, currentImage.path("backing-filename-format").asString(""))
                             .json();
         }
         return Optional.empty();
@@ -271,7 +271,7 @@ public final class ImageCheck {
             return new ImageInfo(
                     result,
                     StoredJson.MAPPER.readTree(result.isSuccess() ? result.output() : "{}"));
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             return new ImageInfo(result, StoredJson.MAPPER.createObjectNode());
         }
     }

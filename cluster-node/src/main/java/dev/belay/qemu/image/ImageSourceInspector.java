@@ -1,6 +1,5 @@
 package dev.belay.qemu.image;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
@@ -17,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Inspects a disk image or ISO before it is imported into the cluster's image store. An image with
@@ -72,7 +72,7 @@ public final class ImageSourceInspector {
                     // Let qemu-img probe the format. References to other files are checked below.
                     case ImageContent.Unsupported _ -> queryInfo(file);
                 };
-        var format = info.path("format").asText();
+        var format = info.path("format").asString("");
         if (content instanceof ImageContent.Unsupported(var description, var remedy)
                 && format.equals("raw")) {
             throw unusableFileError(
@@ -88,7 +88,7 @@ public final class ImageSourceInspector {
         if (problem.isPresent()) {
             throw unusableFileError(file, "%s", problem.get());
         }
-        long virtualSize = info.path("virtual-size").asLong();
+        long virtualSize = info.path("virtual-size").asLong(0);
         if (virtualSize == 0) {
             throw unusableFileError(file, "is empty.");
         }
@@ -146,7 +146,7 @@ public final class ImageSourceInspector {
         var fileLengths = new TreeMap<>(Map.of(0L, length(file)));
         long extentOffset = 0;
         for (var extent : extents) {
-            var name = extent.path("filename").asText();
+            var name = extent.path("filename").asString("");
             var path = Path.of(name);
             if (!path.isAbsolute() || !parentDirectory(path).equals(parentDirectory(file))) {
                 throw unusableFileError(
@@ -159,7 +159,7 @@ public final class ImageSourceInspector {
                         name);
             }
             fileLengths.put(extentOffset, length(path));
-            extentOffset += extent.path("virtual-size").asLong();
+            extentOffset += extent.path("virtual-size").asLong(0);
         }
         return fileLengths;
     }
@@ -181,7 +181,7 @@ public final class ImageSourceInspector {
                         .withArgs("-f", source.format());
         return runQemuImg(source.file(), measureCommand, Tool.STALL_TIMEOUT, listener)
                 .path("required")
-                .asLong();
+                .asLong(0);
     }
 
     private JsonNode queryInfo(Path file, String... formatArgs) throws IOException {

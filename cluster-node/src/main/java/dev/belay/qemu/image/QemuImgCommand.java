@@ -1,6 +1,6 @@
 package dev.belay.qemu.image;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.input.CheckedJson;
 import dev.belay.os.BackgroundPriority;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import tools.jackson.databind.JsonNode;
 
 /** Builds and runs one {@code qemu-img} command. Arguments appear in the order they are added. */
 public final class QemuImgCommand {
@@ -73,8 +74,8 @@ public final class QemuImgCommand {
 
     /** Like {@link #toTool}, but also parses the JSON output of {@code info} or {@code measure}. */
     public Tool toJsonReadingTool(Consumer<JsonNode> jsonConsumer) {
-        return toTool().withOutputReader(
-                        output -> jsonConsumer.accept(StoredJson.MAPPER.readTree(output)));
+        return toTool().withOutputReader(output ->
+                jsonConsumer.accept(CheckedJson.read(() -> StoredJson.MAPPER.readTree(output))));
     }
 
     /**
@@ -82,14 +83,8 @@ public final class QemuImgCommand {
      * because there may be millions.
      */
     public Tool toExtentReadingTool(Consumer<JsonNode> extentConsumer) {
-        var reader = StoredJson.MAPPER.readerFor(JsonNode.class);
-        return toTool().withOutputReader(output -> {
-            try (var extentIterator = reader.<JsonNode>readValues(output)) {
-                while (extentIterator.hasNextValue()) {
-                    extentConsumer.accept(extentIterator.nextValue());
-                }
-            }
-        });
+        return toTool().withOutputReader(
+                        output -> CheckedJson.forEachValue(output, extentConsumer));
     }
 
     /**

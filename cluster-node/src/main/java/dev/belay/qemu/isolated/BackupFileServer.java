@@ -1,6 +1,5 @@
 package dev.belay.qemu.isolated;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.GuestPath;
 import dev.belay.input.Mappers;
@@ -22,6 +21,7 @@ import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Answers requests for the files in backups, from a few rescue guests. This class is thread-safe.

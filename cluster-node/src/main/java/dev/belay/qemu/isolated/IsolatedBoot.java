@@ -2,7 +2,6 @@ package dev.belay.qemu.isolated;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.PlainText;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
@@ -49,6 +48,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * One confined QEMU that has no tap and writes only scratch files (safety rule 56). It needs no
@@ -253,7 +253,7 @@ public final class IsolatedBoot implements AutoCloseable {
      * Returns QEMU's run state, such as {@code running}. Throws with the reason if QEMU has ended.
      */
     String runState() throws IOException {
-        return execute("query-status").path("status").asText();
+        return execute("query-status").path("status").asString("");
     }
 
     private JsonNode execute(String command) throws IOException {

@@ -1,6 +1,5 @@
 package dev.belay.qemu.lockstep;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Await;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
@@ -23,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /** An emulated machine without devices, whose memory {@link RepairSelfTest} reads and writes. */
 final class BareMachine implements AutoCloseable, QmpListener {
@@ -138,7 +138,7 @@ final class BareMachine implements AutoCloseable, QmpListener {
                 Await.result(
                                 qmp.orElseThrow()
                                         .execute("human-monitor-command", arguments, LIFETIME))
-                        .asText();
+                        .asString("");
         if (!error.isBlank()) {
             throw new HypervisorException(line + ": " + error.strip(), false);
         }

@@ -1,6 +1,5 @@
 package dev.belay.qemu.lockstep;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
 import dev.belay.os.FreePort;
 import dev.belay.qemu.host.QemuSettings;
@@ -12,6 +11,7 @@ import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.ArrayList;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
 public final class ColoSecondary {
@@ -56,7 +56,7 @@ public final class ColoSecondary {
                                             PairQemuArguments.markerId(nicIndex), ""))));
         }
         var relay = new PairAddress.RelayPorts(nics, LockstepHandshake.listen(qmp, host));
-        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, relay);
+        return new PairAddress(host, Integer.parseInt(migrationPort.asString("")), nbdPort, relay);
     }
 
     /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */

@@ -21,8 +21,8 @@ record DeltaSelfTest(BareMachine primary, BareMachine secondary, int busyAddress
         copyUntilPageIsCached(counterAddress);
         primary.write(revertedAddress, 1);
         primary.monitor("migrate_continue pre-switchover");
-        secondary.waitUntil(() -> secondary.migration().path("status").asText().equals("colo"));
-        primary.waitUntil(() -> primary.migration().path("status").asText().equals("colo"));
+        secondary.waitUntil(() -> secondary.migration().path("status").asString("").equals("colo"));
+        primary.waitUntil(() -> primary.migration().path("status").asString("").equals("colo"));
 
         primary.write(revertedAddress, 0);
         for (int checkpoint = 1; checkpoint <= CHECKPOINTS; checkpoint++) {
@@ -51,16 +51,16 @@ record DeltaSelfTest(BareMachine primary, BareMachine secondary, int busyAddress
         primary.monitor("cont");
         secondary.monitor("migrate_incoming " + secondary.migrationUri());
         primary.monitor("migrate -d " + secondary.migrationUri());
-        primary.waitUntil(() -> primary.migration().path("ram").path("duplicate").asLong() > 0);
+        primary.waitUntil(() -> primary.migration().path("ram").path("duplicate").asLong(0) > 0);
         primary.write(counterAddress, 1);
         primary.monitor("migrate_set_parameter max-bandwidth 0");
         primary.waitUntil(
-                () -> primary.migration().path("xbzrle-cache").path("cache-miss").asLong() > 0);
+                () -> primary.migration().path("xbzrle-cache").path("cache-miss").asLong(0) > 0);
         primary.monitor("migrate_set_parameter downtime-limit 1000");
         primary.waitUntil(this::isPaused);
     }
 
     private boolean isPaused() {
-        return primary.migration().path("status").asText().equals("pre-switchover");
+        return primary.migration().path("status").asString("").equals("pre-switchover");
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.qemu.lockstep;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replication.PairQmp;
@@ -60,7 +59,7 @@ public final class DirtyTrackingWorkaround {
      * pause short.
      */
     public void detectEmulation() {
-        emulated = !qmp.run("query-accelerators").path("enabled").asText().equals("kvm");
+        emulated = !qmp.run("query-accelerators").path("enabled").asString("").equals("kvm");
     }
 
     /**
@@ -137,7 +136,7 @@ public final class DirtyTrackingWorkaround {
                                                         QmpClient.arguments()
                                                                 .put("command-line", command))))
                         .stream()
-                        .map(JsonNode::asText)
+                        .map(item -> item.asString(""))
                         .toList();
         for (int i = 0; i < commands.length; i++) {
             if (commands[i].startsWith("o") && !replies.get(i).isBlank()) {

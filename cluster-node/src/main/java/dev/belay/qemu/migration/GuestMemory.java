@@ -64,8 +64,8 @@ public record GuestMemory(Replica replica, PairQmp qmp) {
      */
     public OptionalLong writeRate() {
         var reply = qmp.run("query-dirty-rate");
-        return reply.path("status").asText().equals("measuring")
+        return reply.path("status").asString("").equals("measuring")
                 ? OptionalLong.empty()
-                : OptionalLong.of(Math.max(0, reply.path("dirty-rate").asLong()) * QemuImg.MIB);
+                : OptionalLong.of(Math.max(0, reply.path("dirty-rate").asLong(0)) * QemuImg.MIB);
     }
 }

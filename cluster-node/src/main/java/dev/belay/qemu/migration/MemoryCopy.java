@@ -1,7 +1,5 @@
 package dev.belay.qemu.migration;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.replica.SyncRate;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
@@ -28,6 +26,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Uses QEMU's live migration to copy a running guest's memory to another server. A guest that
@@ -116,7 +116,7 @@ public final class MemoryCopy {
         while (true) {
             checkAborted.run();
             var migration = qmp.run("query-migrate");
-            var status = migration.path("status").asText();
+            var status = migration.path("status").asString("");
             var sample = toSample(migration, began.elapsed());
             if (status.equals("pre-switchover")) {
                 // The guest is paused now. Neither limit must apply to checkpoints.
@@ -212,8 +212,8 @@ public final class MemoryCopy {
 
     private CopyConvergence.Sample toSample(JsonNode migration, Duration time) {
         var ram = migration.path("ram");
-        int pass = Math.max(1, ram.path("dirty-sync-count").asInt());
-        long deltaCount = migration.path("xbzrle-cache").path("pages").asLong();
+        int pass = Math.max(1, ram.path("dirty-sync-count").asInt(0));
+        long deltaCount = migration.path("xbzrle-cache").path("pages").asLong(0);
         if (pass == 1) {
             // The first pass sends no deltas, and QEMU still counts those of earlier copies.
             earlierDeltaCount = deltaCount;
@@ -221,11 +221,11 @@ public final class MemoryCopy {
         return new CopyConvergence.Sample(
                 time,
                 pass,
-                ram.path("normal-bytes").asLong()
-                        + (deltaCount - earlierDeltaCount) * ram.path("page-size").asLong(),
-                ram.path("transferred").asLong(),
-                ram.path("remaining").asLong(),
-                migration.path("cpu-throttle-percentage").asInt());
+                ram.path("normal-bytes").asLong(0)
+                        + (deltaCount - earlierDeltaCount) * ram.path("page-size").asLong(0),
+                ram.path("transferred").asLong(0),
+                ram.path("remaining").asLong(0),
+                migration.path("cpu-throttle-percentage").asInt(0));
     }
 
     private void measureWriteRate(CopyConvergence convergence, CopyConvergence.Sample sample) {
@@ -295,13 +295,13 @@ public final class MemoryCopy {
         while (true) {
             checkAborted.run();
             var migration = qmp.run("query-migrate");
-            var status = migration.path("status").asText();
+            var status = migration.path("status").asString("");
             if (!status.equals(expectedStatus)) {
                 throwIfEnded(status, migration);
             } else if (!isLockstep || qmp.runState().equals("running")) {
                 return;
             }
-            long transferred = migration.path("ram").path("transferred").asLong();
+            long transferred = migration.path("ram").path("transferred").asLong(0);
             if (transferred > sentBytes) {
                 sentBytes = transferred;
                 deadline = TimeMark.after(switchoverTimeout);
@@ -321,7 +321,7 @@ public final class MemoryCopy {
                     "the memory copy ended with status '"
                             + status
                             + "': "
-                            + migration.path("error-desc").asText("no reason given"),
+                            + migration.path("error-desc").asString("no reason given"),
                     true);
         }
     }

@@ -58,7 +58,7 @@ public final class MigrationTarget {
                 QmpClient.arguments().put("uri", PairQemuArguments.migrationUri(host, 0)));
         var port = qmp.run("query-migrate").path("socket-address").path(0).path("port");
         return PairAddress.forMigration(
-                host, Integer.parseInt(port.asText()), replica.manifest().nbdPort());
+                host, Integer.parseInt(port.asString("")), replica.manifest().nbdPort());
     }
 
     /**

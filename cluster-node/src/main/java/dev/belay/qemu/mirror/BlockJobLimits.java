@@ -1,11 +1,11 @@
 package dev.belay.qemu.mirror;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.replica.SyncRate;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncThrottle;
 import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Applies a {@link SyncThrottle} to the block jobs of one sync. QEMU limits only the copying of

@@ -1,9 +1,9 @@
 package dev.belay.qemu.mirror;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replication.PairQmp;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Checks that a backup job's copy-before-write snapshot is intact. All methods are blocking.

@@ -1,7 +1,5 @@
 package dev.belay.qemu.mirror;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -41,6 +39,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Runs the QEMU block jobs that copy a running guest's disks from this server to a peer server. In
@@ -480,19 +480,19 @@ public final class DiskSyncJobs {
                                     jobs.get(PairQemuArguments.resyncJobId(diskIndex, peerEpoch)),
                                     diskIndex)
                             : mirrorJob;
-            long offset = job.path("offset").asLong();
+            long offset = job.path("offset").asLong(0);
             var allocation = allocationByDisk.get(diskIndex);
             position += offset;
             isScanningForHoles |=
                     !isResyncing
-                            && job.path("len").asLong() == 0
-                            && job.path("status").asText().equals("running");
+                            && job.path("len").asLong(0) == 0
+                            && job.path("status").asString("").equals("running");
             copiedBytes += allocation == null ? offset : allocation.dataBytesBefore(offset);
             totalBytes +=
-                    allocation == null ? job.path("len").asLong() : allocation.totalDataBytes();
-            var resyncDone = !isResyncing || job.path("status").asText().equals("pending");
-            if (!resyncDone || !mirrorJob.path("status").asText().equals("ready")) {
-                copyingJobIds.add(job.path("device").asText());
+                    allocation == null ? job.path("len").asLong(0) : allocation.totalDataBytes();
+            var resyncDone = !isResyncing || job.path("status").asString("").equals("pending");
+            if (!resyncDone || !mirrorJob.path("status").asString("").equals("ready")) {
+                copyingJobIds.add(job.path("device").asString(""));
             }
         }
         return new SyncStatus(position, copiedBytes, totalBytes, copyingJobIds, isScanningForHoles);
@@ -562,11 +562,11 @@ public final class DiskSyncJobs {
         if (job == null) {
             return "the block job no longer exists";
         }
-        return switch (job.path("io-status").asText()) {
+        return switch (job.path("io-status").asString("")) {
             case "failed" ->
                     "lost connection, read error on this server, or write error on the other";
             case "nospace" -> "the other server is out of disk space";
-            default -> job.path("error").asText("");
+            default -> job.path("error").asString("");
         };
     }
 
@@ -576,7 +576,7 @@ public final class DiskSyncJobs {
     }
 
     private static boolean isConcluded(JsonNode job) {
-        return job.path("status").asText().equals("concluded");
+        return job.path("status").asString("").equals("concluded");
     }
 
     /**

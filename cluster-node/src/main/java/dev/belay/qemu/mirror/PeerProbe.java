@@ -1,12 +1,12 @@
 package dev.belay.qemu.mirror;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.qemu.disk.NbdClient;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Checks in the background that a disk copy on the peer (the VM's other server) responds to reads.
@@ -47,9 +47,9 @@ final class PeerProbe {
         var options = blockdevOptions.get();
         try (var export =
                 NbdClient.open(
-                        options.at("/server/host").asText(),
-                        options.at("/server/port").asInt(),
-                        options.path("export").asText())) {
+                        options.at("/server/host").asString(""),
+                        options.at("/server/port").asInt(0),
+                        options.path("export").asString(""))) {
             export.read(0, SECTOR_BYTES);
             return true;
         } catch (IOException _) {

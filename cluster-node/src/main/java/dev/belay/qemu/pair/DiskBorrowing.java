@@ -86,7 +86,7 @@ final class DiskBorrowing {
     }
 
     void disconnectLocalDisks() {
-        qmp.yank(instance -> isLocalBlockNode(instance.path("node-name").asText()));
+        qmp.yank(instance -> isLocalBlockNode(instance.path("node-name").asString("")));
     }
 
     private boolean isLocalBlockNode(String node) {

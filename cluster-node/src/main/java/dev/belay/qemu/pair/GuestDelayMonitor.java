@@ -1,7 +1,5 @@
 package dev.belay.qemu.pair;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.os.Await;
 import dev.belay.replica.ReplicaEvent;
 import java.time.Duration;
@@ -13,6 +11,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * Reports that mirrored writes or checkpoints repeatedly delay a primary's guest. The guest may
@@ -107,10 +107,10 @@ final class GuestDelayMonitor {
         long nanos = 0;
         for (var disk : disks) {
             var stats = disk.path("stats");
-            count += stats.path("wr_operations").asLong();
+            count += stats.path("wr_operations").asLong(0);
             nanos +=
-                    stats.path("wr_total_time_ns").asLong()
-                            + stats.path("flush_total_time_ns").asLong();
+                    stats.path("wr_total_time_ns").asLong(0)
+                            + stats.path("flush_total_time_ns").asLong(0);
         }
         return new Writes(count, nanos);
     }

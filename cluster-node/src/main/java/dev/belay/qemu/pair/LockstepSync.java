@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
@@ -33,6 +32,7 @@ import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Establishes lockstep by copying the primary's memory to the secondary, and its disks too unless

@@ -24,7 +24,7 @@ public record MirrorRestoration(QemuSettings settings, PairMember member) {
         if (member.state().isLockstep()) {
             var failure = member.relay().status(PairQmp.DEFAULT_TIMEOUT).failure();
             if (failure.isPresent()
-                    || qmp.run("query-xen-replication-status").path("error").asBoolean()) {
+                    || qmp.run("query-xen-replication-status").path("error").asBoolean(false)) {
                 throw new HypervisorException(
                         "the secondary may have missed a write: "
                                 + failure.orElse("QEMU reports an error"),

@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;
@@ -17,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Connects a primary's disks to its mirror, directly or through the lockstep secondary that the

@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
 import dev.belay.qemu.mirror.CopyPair;
@@ -13,6 +12,7 @@ import java.time.Duration;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Handles QEMU's events for a {@link PairMember}, and decides whether an I/O error was caused by
@@ -63,14 +63,14 @@ public final class PairEventHandler implements PairListener {
     public void onEvent(String name, JsonNode data) {
         switch (name) {
             case "COLO_EXIT" -> {
-                if (data.path("reason").asText().equals("error")
+                if (data.path("reason").asString("").equals("error")
                         && !member.state().secondaryAddress().isMirror()) {
                     peerLossHandler.onPeerLost(
                             "the checkpoint stream was interrupted by a failure of QEMU, the relay or the network");
                 }
             }
             case "SHUTDOWN" -> {
-                if (!data.path("guest").asBoolean()) {
+                if (!data.path("guest").asBoolean(false)) {
                     peerLossHandler.onQemuExiting();
                 }
             }
@@ -92,8 +92,8 @@ public final class PairEventHandler implements PairListener {
      */
     private void onQuorumChildError(JsonNode data) {
         var state = member.state();
-        var blockNode = data.path("node-name").asText();
-        var isRead = data.path("type").asText().equals("read");
+        var blockNode = data.path("node-name").asString("");
+        var isRead = data.path("type").asString("").equals("read");
         if (blockNode.startsWith("own")) {
             if (isRead) {
                 log.warn(
@@ -104,8 +104,8 @@ public final class PairEventHandler implements PairListener {
                 member.repair()
                         .onLocalReadError(
                                 PairQemuArguments.diskIndexOfLocalNode(blockNode),
-                                data.path("sector-num").asLong() * CopyPair.SECTOR_BYTES,
-                                data.path("sectors-count").asLong() * CopyPair.SECTOR_BYTES);
+                                data.path("sector-num").asLong(0) * CopyPair.SECTOR_BYTES,
+                                data.path("sectors-count").asLong(0) * CopyPair.SECTOR_BYTES);
             }
             // In lockstep, a failed read cannot fall back to the peer's copy.
             localDiskFailed |=
@@ -115,7 +115,7 @@ public final class PairEventHandler implements PairListener {
             if (isRead) {
                 return;
             }
-            var reason = data.path("error").asText("no reason given");
+            var reason = data.path("error").asString("no reason given");
             peerLossHandler.onPeerLost("a write to its disk failed (" + reason + ")");
         }
     }

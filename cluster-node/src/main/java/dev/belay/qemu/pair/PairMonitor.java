@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.PairSettings;
@@ -20,6 +19,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Monitors this server's side of a replicated VM: whether its QEMU responds, whether that QEMU has
@@ -188,7 +188,7 @@ final class PairMonitor {
     }
 
     private static boolean isInLockstep(JsonNode migration) {
-        return migration.path("status").asText().equals("colo");
+        return migration.path("status").asString("").equals("colo");
     }
 
     private void requestHugePages() {
@@ -223,7 +223,7 @@ final class PairMonitor {
             if (isInLockstep(reply)) {
                 LockstepHandshake.finish(member.qmp());
                 member.startFollowing();
-            } else if (reply.path("status").asText().equals("active")) {
+            } else if (reply.path("status").asString("").equals("active")) {
                 requestHugePages();
             } else {
                 LockstepHandshake.acceptIfRequested(member.qmp());
@@ -270,7 +270,7 @@ final class PairMonitor {
             member.qmp()
                     .yank(instance ->
                             PairQemuArguments.isPeerDiskNode(
-                                    instance.path("node-name").asText(),
+                                    instance.path("node-name").asString(""),
                                     member.state().peer().epoch()));
         } catch (RuntimeException e) {
             log.warn(

@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
@@ -31,6 +30,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Detaches a primary from its peer on another server, so that the guest continues alone. The peer
@@ -124,7 +124,8 @@ public final class PrimaryDetacher {
     /** Switches the disks from an outdated mirror to the local copy. The guest must be paused. */
     void leaveMirror(Epoch mirrorEpoch) {
         qmp.yank(instance ->
-                PairQemuArguments.isPeerDiskNode(instance.path("node-name").asText(), mirrorEpoch));
+                PairQemuArguments.isPeerDiskNode(
+                        instance.path("node-name").asString(""), mirrorEpoch));
         removeQuorumNodes(mirrorEpoch);
     }
 
@@ -133,10 +134,12 @@ public final class PrimaryDetacher {
         // Close the connections to the peer first, because QEMU's main loop may block on a hung
         // secondary and stop responding.
         qmp.yank(instance ->
-                isPeerConnection(instance) && !keepsNode.test(instance.path("node-name").asText()));
+                isPeerConnection(instance)
+                        && !keepsNode.test(instance.path("node-name").asString("")));
         if (isLockstep && !relay.isResponding()) {
             relay.kill();
-            qmp.yank(instance -> RelayFilters.isLegacyPeerChardev(instance.path("id").asText()));
+            qmp.yank(
+                    instance -> RelayFilters.isLegacyPeerChardev(instance.path("id").asString("")));
         }
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
         if (spec.adopted().isPresent()) {
@@ -192,11 +195,11 @@ public final class PrimaryDetacher {
     }
 
     private boolean isPeerConnection(JsonNode yankInstance) {
-        return yankInstance.path("type").asText().equals("migration")
+        return yankInstance.path("type").asString("").equals("migration")
                 || peerEpochs.stream()
                         .anyMatch(epoch ->
                                 PairQemuArguments.isPeerDiskNode(
-                                        yankInstance.path("node-name").asText(), epoch));
+                                        yankInstance.path("node-name").asString(""), epoch));
     }
 
     /**
@@ -234,7 +237,7 @@ public final class PrimaryDetacher {
                 JOB_END_TIMEOUT,
                 () -> {
                     var job = qmp.blockJobs().get(jobId);
-                    return job == null || job.path("status").asText().equals("concluded");
+                    return job == null || job.path("status").asString("").equals("concluded");
                 });
         qmp.tryRun("job-dismiss", QmpClient.arguments().put("id", jobId), PairQmp.DEFAULT_TIMEOUT);
     }

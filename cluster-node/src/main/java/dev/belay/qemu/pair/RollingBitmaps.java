@@ -123,7 +123,7 @@ final class RollingBitmaps {
                         && member.qmp()
                                 .run("query-xen-replication-status")
                                 .path("error")
-                                .asBoolean();
+                                .asBoolean(false);
         return !peerMissedWrite
                 && !member.qmp().runState().equals("io-error")
                 && member.writesToBothCopies();

@@ -2,10 +2,6 @@ package dev.belay.qemu.qmp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
 import dev.belay.os.DescriptorPassing;
 import dev.belay.os.OpenFile;
@@ -28,6 +24,10 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * An asynchronous QMP (QEMU Machine Protocol) connection to QEMU or its storage daemon. Replies are
@@ -294,7 +294,7 @@ public final class QmpClient implements AutoCloseable {
             if (message != null && message.isObject()) {
                 return message;
             }
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             log.debug("Invalid JSON from {}", socketName, e);
         }
         throw new IOException(
@@ -310,7 +310,7 @@ public final class QmpClient implements AutoCloseable {
         }
         var arguments = arguments();
         capabilities.forEach(capability -> {
-            if (capability.asText().equals("oob")) {
+            if (capability.asString("").equals("oob")) {
                 arguments.putArray("enable").add("oob");
             }
         });
@@ -326,7 +326,7 @@ public final class QmpClient implements AutoCloseable {
 
     private void dispatch(JsonNode message) throws IOException {
         if (message.has("event")) {
-            listener.onEvent(message.get("event").asText(), message.path("data"));
+            listener.onEvent(message.get("event").asString(""), message.path("data"));
             return;
         }
         if (!message.has("id")) {
@@ -334,7 +334,7 @@ public final class QmpClient implements AutoCloseable {
                     "protocol error: expected an event or a reply, but got "
                             + abbreviate(message.toString()));
         }
-        var pendingCommand = pendingCommands.remove(message.get("id").asLong());
+        var pendingCommand = pendingCommands.remove(message.get("id").asLong(0));
         if (pendingCommand == null) {
             log.debug(
                     "{} replied after the timeout: {}", socketName, abbreviate(message.toString()));
@@ -347,8 +347,8 @@ public final class QmpClient implements AutoCloseable {
                     .completeExceptionally(
                             QmpException.refused(
                                     pendingCommand.command(),
-                                    error.path("class").asText(),
-                                    error.path("desc").asText()));
+                                    error.path("class").asString(""),
+                                    error.path("desc").asString("")));
         }
     }
 

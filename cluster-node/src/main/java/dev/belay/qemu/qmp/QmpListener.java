@@ -1,6 +1,6 @@
 package dev.belay.qemu.qmp;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Receives events from a QMP server, in order of arrival. The listener runs on the thread that also

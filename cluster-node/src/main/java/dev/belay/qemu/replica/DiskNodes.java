@@ -1,6 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.disk.DiskFiles;
@@ -10,6 +9,7 @@ import dev.belay.qemu.storage.DiskStorage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Builds the QEMU block nodes that open a disk's file. Normally the storage daemon opens the file.

@@ -2,9 +2,6 @@ package dev.belay.qemu.replica;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.qemu.guest.GuestAgent;
 import dev.belay.replica.DataChannel;
@@ -14,6 +11,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /**
  * A read-only channel that returns the VM's IP addresses as a JSON array. The addresses come from
@@ -72,11 +72,11 @@ record GuestAddressChannel(ByteArrayInputStream json) implements DataChannel {
                     .filter(guestInterface ->
                             guestInterface
                                     .path("hardware-address")
-                                    .asText()
+                                    .asString("")
                                     .equalsIgnoreCase(nic.mac()))
                     .flatMap(guestInterface -> guestInterface.path("ip-addresses").valueStream())
                     // Strip the interface index that Windows appends to some addresses.
-                    .map(entry -> entry.path("ip-address").asText().replaceFirst("%.*", ""))
+                    .map(entry -> entry.path("ip-address").asString("").replaceFirst("%.*", ""))
                     .filter(address -> ADDRESS.matcher(address).matches())
                     .limit(MAX_ADDRESSES_PER_NIC)
                     .forEach(addresses::add);

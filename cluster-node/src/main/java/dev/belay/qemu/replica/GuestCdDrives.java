@@ -1,6 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
@@ -21,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Changes the ISOs in a guest's CD drives. Each ISO's block node is named after the ISO file. After
@@ -130,11 +130,11 @@ public final class GuestCdDrives {
     private Map<Integer, String> queryInsertedNodes() {
         var nodes = new HashMap<Integer, String>();
         for (var device : Await.result(qmp().execute("query-block", COMMAND_TIMEOUT))) {
-            var driveMatcher = DRIVE_PATH.matcher(device.path("qdev").asText());
+            var driveMatcher = DRIVE_PATH.matcher(device.path("qdev").asString(""));
             if (driveMatcher.matches() && device.has("inserted")) {
                 nodes.put(
                         Integer.parseInt(driveMatcher.group(1)),
-                        device.path("inserted").path("node-name").asText());
+                        device.path("inserted").path("node-name").asString(""));
             }
         }
         return nodes;
@@ -146,7 +146,7 @@ public final class GuestCdDrives {
      */
     private void changeDrive(int index, CdromSpec drive, Optional<String> oldNodeName) {
         var newNodeOptions = drive.image().map(path -> QemuCommand.isoNode(index, path));
-        var newNodeName = newNodeOptions.map(node -> node.path("node-name").asText());
+        var newNodeName = newNodeOptions.map(node -> node.path("node-name").asString(""));
         if (newNodeName.equals(oldNodeName)) {
             return;
         }
@@ -155,7 +155,7 @@ public final class GuestCdDrives {
                 .set("medium", drive.image().map(AccessGrant::read).stream().toList());
         newNodeOptions.ifPresent(node -> {
             // An earlier attempt may have added the node already.
-            tryRemoveNode(node.path("node-name").asText());
+            tryRemoveNode(node.path("node-name").asString(""));
             runQmp("blockdev-add", node);
         });
         runQmp("blockdev-open-tray", driveArguments(index).put("force", true));

@@ -2,8 +2,6 @@ package dev.belay.qemu.replica;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.CpuIdentity;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.CpuLevel;
@@ -21,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
 
 /** The accelerator and CPU that guests get on this server, as determined by probing QEMU. */
 public record GuestCpu(String accelerator, CpuIdentity identity) {
@@ -145,8 +144,8 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                         .toList()) {
             try {
                 var reply = StoredJson.MAPPER.readTree(line);
-                replies.set(reply.path("id").asText(), reply.get("return"));
-            } catch (JsonProcessingException _) {
+                replies.set(reply.path("id").asString(""), reply.get("return"));
+            } catch (JacksonException _) {
                 // The check below reports this failure as a missing reply.
             }
         }
@@ -162,17 +161,20 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         var features =
                 replies.at("/max/model/props")
                         .propertyStream()
-                        .filter(feature -> feature.getValue().booleanValue())
+                        .filter(feature -> feature.getValue().booleanValue(false))
                         .map(Map.Entry::getKey)
                         .sorted()
                         .toList();
         return new GuestCpu(
-                replies.at("/accelerator/enabled").asText(),
+                replies.at("/accelerator/enabled").asString(""),
                 new CpuIdentity(
                         model,
-                        replies.path("vendor").asText(),
-                        replies.path("missing").valueStream().map(JsonNode::asText).toList(),
-                        replies.path("rate").asLong() / 1000,
+                        replies.path("vendor").asString(""),
+                        replies.path("missing")
+                                .valueStream()
+                                .map(item -> item.asString(""))
+                                .toList(),
+                        replies.path("rate").asLong(0) / 1000,
                         CpuLevel.highestSupportedBy(features),
                         features.isEmpty()
                                 ? ""

@@ -1,6 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.qemu.guest.DiskErrorRetrier;
 import dev.belay.qemu.guest.DiskFullHandler;
 import dev.belay.qemu.guest.GuestCrashDetector;
@@ -18,6 +17,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Translates QEMU's events about a guest and its disks into {@link ReplicaEvent}s. A panic or a
@@ -129,7 +129,7 @@ final class GuestEventHandler {
             case "RESET" -> {
                 // libvirt reboots a guest by shutting it down and resetting it.
                 poweredOff = false;
-                if (data.path("guest").asBoolean()) {
+                if (data.path("guest").asBoolean(false)) {
                     crashDetector.onReset();
                 }
             }
@@ -139,7 +139,7 @@ final class GuestEventHandler {
                 }
             }
             case "SHUTDOWN" -> {
-                if (data.path("reason").asText().equals("guest-shutdown")) {
+                if (data.path("reason").asString("").equals("guest-shutdown")) {
                     onPoweredOff();
                 }
             }
@@ -151,7 +151,7 @@ final class GuestEventHandler {
     }
 
     private void recordIfReadError(JsonNode operation) {
-        if (operation.asText().equals("read")) {
+        if (operation.asString("").equals("read")) {
             diskErrorRetrier.onReadError();
         }
     }
@@ -163,16 +163,16 @@ final class GuestEventHandler {
     private void onIoError(JsonNode data) {
         var diskIndex =
                 data.has("qom-path")
-                        ? QemuCommand.diskIndexOfPath(data.path("qom-path").asText())
-                        : QemuCommand.diskIndexOfNode(data.path("node-name").asText());
+                        ? QemuCommand.diskIndexOfPath(data.path("qom-path").asString(""))
+                        : QemuCommand.diskIndexOfNode(data.path("node-name").asString(""));
         if (diskIndex.isEmpty()) {
             return;
         }
-        var reason = data.path("reason").asText();
-        if (data.path("action").asText().equals("stop")) {
+        var reason = data.path("reason").asString("");
+        if (data.path("action").asString("").equals("stop")) {
             boolean isDiskFull =
-                    data.path("nospace").asBoolean()
-                            || (data.path("operation").asText().equals("write")
+                    data.path("nospace").asBoolean(false)
+                            || (data.path("operation").asString("").equals("write")
                                     && isRingDiskFull.getAsBoolean());
             onPausedByIoError(diskIndex.getAsInt(), reason, isDiskFull);
         } else {

@@ -153,7 +153,7 @@ public final class GuestHealthMonitor {
                     || replica.guestRunState().filter(RUNNING_STATES::contains).isEmpty()
                     || Await.result(qmp.execute("query-migrate", Replica.COMMAND_TIMEOUT))
                             .path("status")
-                            .asText()
+                            .asString("")
                             .equals("active");
         } catch (QmpException _) {
             return true;

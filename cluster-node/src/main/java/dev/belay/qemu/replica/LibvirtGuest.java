@@ -93,8 +93,8 @@ public final class LibvirtGuest {
         var timeout = Duration.ofSeconds(30);
         Await.result(qmp.execute("query-named-block-nodes", timeout))
                 .valueStream()
-                .filter(node -> node.path("file").asText().startsWith(directory.path() + "/"))
-                .map(node -> node.path("node-name").asText())
+                .filter(node -> node.path("file").asString("").startsWith(directory.path() + "/"))
+                .map(node -> node.path("node-name").asString(""))
                 // Sort, so that "libvirt-1-format" is deleted before its child "libvirt-1-storage".
                 .sorted()
                 .forEach(name ->

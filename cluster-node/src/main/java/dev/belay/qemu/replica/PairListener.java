@@ -1,6 +1,6 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Receives the QEMU events of a paired {@link Replica} and exposes the state of the pair. A pair

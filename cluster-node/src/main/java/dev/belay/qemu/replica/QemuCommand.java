@@ -2,8 +2,6 @@ package dev.belay.qemu.replica;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
@@ -30,6 +28,8 @@ import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.function.IntFunction;
 import java.util.regex.Pattern;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Builds the command lines and block nodes for QEMU and the storage daemon. Device names and PCI
@@ -360,7 +360,10 @@ public final class QemuCommand {
                                         CD_DRIVE_ID_PREFIX,
                                         index,
                                         drive.slotIn(spec),
-                                        iso.map(node -> ",drive=" + node.path("node-name").asText())
+                                        iso.map(node ->
+                                                        ",drive="
+                                                                + node.path("node-name")
+                                                                        .asString(""))
                                                 .orElse(""),
                                         BootIndexes.option(spec, drive))));
     }

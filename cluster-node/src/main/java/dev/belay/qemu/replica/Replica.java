@@ -1,6 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.GuestProblem;
@@ -38,6 +37,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * One VM's instance on this server. It handles events from QEMU and the storage daemon, and detects
@@ -422,7 +422,7 @@ public final class Replica {
     /** Handles guest state changes that Belay missed while it was not connected to QEMU. */
     void reconcileGuestState(QmpClient client) {
         var status = Await.result(client.execute("query-status", COMMAND_TIMEOUT));
-        switch (status.path("status").asText()) {
+        switch (status.path("status").asString("")) {
             case "guest-panicked" -> guestEvents.onPanic();
             case GuestStopMonitor.STATUS_IO_ERROR -> guestEvents.onAlreadyPausedByIoError();
             case GuestStopMonitor.STATUS_SHUTDOWN -> afterSavingTpm(guestEvents::onPoweredOff);
@@ -496,7 +496,7 @@ public final class Replica {
             return Optional.ofNullable(client)
                     .map(connection ->
                             Await.result(connection.execute("query-status", COMMAND_TIMEOUT)))
-                    .map(reply -> reply.path("status").asText());
+                    .map(reply -> reply.path("status").asString(""));
         } catch (QmpException e) {
             return Optional.empty();
         }
@@ -652,7 +652,8 @@ public final class Replica {
 
     void onQemuEvent(String name, JsonNode data) {
         if (name.equals("SHUTDOWN")
-                && (manifest.spec().adopted().isPresent() || !data.path("guest").asBoolean())) {
+                && (manifest.spec().adopted().isPresent()
+                        || !data.path("guest").asBoolean(false))) {
             // Handle the event before saving the TPM state. Delaying the event would not keep QEMU
             // alive for the save, because libvirt or a signal terminates it anyway.
             guestEvents.onEvent(name, data);

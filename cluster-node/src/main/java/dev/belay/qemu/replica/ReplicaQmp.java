@@ -1,6 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
@@ -14,6 +13,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Opens a {@link Replica}'s QMP connections to QEMU and the storage daemon, and handles lost
@@ -116,8 +116,8 @@ public final class ReplicaQmp {
         try {
             return Await.result(client.execute("query-named-block-nodes", Replica.COMMAND_TIMEOUT))
                     .valueStream()
-                    .filter(node -> node.path("node-name").asText().equals("file" + diskIndex))
-                    .map(node -> Path.of(node.path("file").asText()))
+                    .filter(node -> node.path("node-name").asString("").equals("file" + diskIndex))
+                    .map(node -> Path.of(node.path("file").asString("")))
                     .findFirst();
         } catch (QmpException e) {
             log.debug("{} did not report the path of disk {}", replica.replicaId(), diskIndex, e);

@@ -1,7 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.os.Await;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -14,6 +12,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The storage daemon's ends of the shared-memory rings ({@code deployment/leash/ring.c}). Each disk
@@ -92,9 +92,9 @@ public record RingExports(QemuSettings settings, ReplicaFiles files, QmpClient d
     private List<String> exportIds(int diskIndex, Duration timeout) {
         return run("query-block-exports", QmpClient.arguments(), timeout)
                 .valueStream()
-                .filter(export -> export.path("type").asText().equals(EXPORT_TYPE))
-                .filter(export -> export.path("node-name").asText().equals(nodeName(diskIndex)))
-                .map(export -> export.path("id").asText())
+                .filter(export -> export.path("type").asString("").equals(EXPORT_TYPE))
+                .filter(export -> export.path("node-name").asString("").equals(nodeName(diskIndex)))
+                .map(export -> export.path("id").asString(""))
                 .toList();
     }
 

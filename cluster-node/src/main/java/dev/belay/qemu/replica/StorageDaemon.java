@@ -2,8 +2,6 @@ package dev.belay.qemu.replica;
 
 import static java.util.stream.Collectors.toSet;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -25,6 +23,8 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Opens and exports a VM's disks in a {@code qemu-storage-daemon}, through QMP. The exported block
@@ -123,7 +123,7 @@ public final class StorageDaemon {
                         }
                     };
             for (var blockNode : DiskNodes.forStorageDaemon(disk, diskIndex, storage)) {
-                if (!existingBlockNodes.contains(blockNode.path("node-name").asText())) {
+                if (!existingBlockNodes.contains(blockNode.path("node-name").asString(""))) {
                     executeWhenUnlocked.accept("blockdev-add", blockNode);
                 }
             }
@@ -132,7 +132,7 @@ public final class StorageDaemon {
                 var arguments = exportArguments(replicaId, spec, diskIndex);
                 // Check first, because a daemon started by Belay 0.2.0 has no I/O thread.
                 if (Await.result(send("qom-list", QmpClient.arguments().put("path", "/objects")))
-                        .findValuesAsText("name")
+                        .findValuesAsString("name")
                         .contains(IOTHREAD)) {
                     arguments.put("iothread", IOTHREAD);
                 }
@@ -156,7 +156,7 @@ public final class StorageDaemon {
     private Set<String> queryNames(String query, String key) {
         return Await.result(send(query, QmpClient.arguments()))
                 .valueStream()
-                .map(entry -> entry.path(key).asText())
+                .map(entry -> entry.path(key).asString(""))
                 .collect(toSet());
     }
 

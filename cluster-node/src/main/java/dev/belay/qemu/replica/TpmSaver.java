@@ -1,6 +1,5 @@
 package dev.belay.qemu.replica;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.disk.TpmSlots;
@@ -15,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Saves the state of a VM's TPM emulator (swtpm) whenever the state changes. The state is stored on

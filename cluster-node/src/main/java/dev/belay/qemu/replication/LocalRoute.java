@@ -1,6 +1,5 @@
 package dev.belay.qemu.replication;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
@@ -20,6 +19,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Chooses how a primary's quorum nodes reach the local storage daemon: through NBD, or through the

@@ -1,6 +1,5 @@
 package dev.belay.qemu.replication;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.spec.DiskKind;
@@ -16,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Builds the QEMU identifiers, command lines and block nodes for a VM that is replicated across a

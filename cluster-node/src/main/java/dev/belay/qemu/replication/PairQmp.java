@@ -1,7 +1,5 @@
 package dev.belay.qemu.replication;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
@@ -22,6 +20,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Runs the QMP (QEMU Machine Protocol) commands that inspect and dismantle the replication between
@@ -161,9 +161,10 @@ public final class PairQmp {
             }
             var children = new TreeMap<String, String>();
             for (var child : node.path("children")) {
-                children.put(child.path("child").asText(), child.path("node-name").asText());
+                children.put(
+                        child.path("child").asString(""), child.path("node-name").asString(""));
             }
-            childrenByNode.put(node.path("node-name").asText(), children);
+            childrenByNode.put(node.path("node-name").asString(""), children);
         }
         return childrenByNode;
     }
@@ -177,16 +178,16 @@ public final class PairQmp {
         var names = new HashMap<JsonNode, String>();
         var childrenByNode = new HashMap<String, Map<String, String>>();
         for (var node : graph.path("nodes")) {
-            if (node.path("type").asText().equals("block-driver")) {
-                names.put(node.path("id"), node.path("name").asText());
-                childrenByNode.put(node.path("name").asText(), new TreeMap<>());
+            if (node.path("type").asString("").equals("block-driver")) {
+                names.put(node.path("id"), node.path("name").asString(""));
+                childrenByNode.put(node.path("name").asString(""), new TreeMap<>());
             }
         }
         for (var edge : graph.path("edges")) {
             var children = childrenByNode.get(names.get(edge.path("parent")));
             var child = names.get(edge.path("child"));
             if (children != null && child != null) {
-                children.put(edge.path("name").asText(), child);
+                children.put(edge.path("name").asString(""), child);
             }
         }
         return childrenByNode;
@@ -194,9 +195,9 @@ public final class PairQmp {
 
     public boolean isVersionAtLeast(int major, int minor) {
         var version = run("query-version").path("qemu");
-        int actualMajor = version.path("major").asInt();
+        int actualMajor = version.path("major").asInt(0);
         return actualMajor > major
-                || (actualMajor == major && version.path("minor").asInt() >= minor);
+                || (actualMajor == major && version.path("minor").asInt(0) >= minor);
     }
 
     /**
@@ -223,7 +224,7 @@ public final class PairQmp {
 
     public long sizeInBytes(String node) {
         return findNode(node)
-                .map(info -> info.path("image").path("virtual-size").asLong())
+                .map(info -> info.path("image").path("virtual-size").asLong(0))
                 .orElseThrow(() ->
                         QmpException.of(
                                 QmpException.Kind.NOT_SENT,
@@ -233,7 +234,7 @@ public final class PairQmp {
 
     private Optional<JsonNode> findNode(String name) {
         for (var info : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
-            if (info.path("node-name").asText().equals(name)) {
+            if (info.path("node-name").asString("").equals(name)) {
                 return Optional.of(info);
             }
         }
@@ -273,8 +274,8 @@ public final class PairQmp {
                         info.path("dirty-bitmaps")
                                 .forEach(bitmap ->
                                         bytesByBitmap.put(
-                                                bitmap.path("name").asText(),
-                                                bitmap.path("count").asLong())));
+                                                bitmap.path("name").asString(""),
+                                                bitmap.path("count").asLong(0))));
         return bytesByBitmap;
     }
 
@@ -302,7 +303,8 @@ public final class PairQmp {
         var existingNodes = blockNodes();
         runAll(
                 nodes.stream()
-                        .filter(node -> !existingNodes.containsKey(node.path("node-name").asText()))
+                        .filter(node ->
+                                !existingNodes.containsKey(node.path("node-name").asString("")))
                         .map(node -> new Command("blockdev-add", node)));
     }
 
@@ -337,8 +339,8 @@ public final class PairQmp {
      */
     public static Map<String, String> parseChardevs(JsonNode reply) {
         var filenames = new HashMap<String, String>();
-        reply.forEach(
-                info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
+        reply.forEach(info ->
+                filenames.put(info.path("label").asString(""), info.path("filename").asString("")));
         return filenames;
     }
 
@@ -360,7 +362,7 @@ public final class PairQmp {
                         run("qom-list", QmpClient.arguments().put("path", "/objects"))
                                 .spliterator(),
                         false)
-                .map(object -> object.path("name").asText())
+                .map(object -> object.path("name").asString(""))
                 .toList();
     }
 
@@ -409,13 +411,13 @@ public final class PairQmp {
 
     public Map<String, JsonNode> blockJobs() {
         var jobsById = new HashMap<String, JsonNode>();
-        run("query-block-jobs").forEach(job -> jobsById.put(job.path("device").asText(), job));
+        run("query-block-jobs").forEach(job -> jobsById.put(job.path("device").asString(""), job));
         return jobsById;
     }
 
     /** Returns the migration status, or {@code none} if there has been no migration. */
     public String migrationStatus() {
-        var status = run("query-migrate").path("status").asText();
+        var status = run("query-migrate").path("status").asString("");
         return status.isEmpty() ? "none" : status;
     }
 
@@ -427,7 +429,7 @@ public final class PairQmp {
     }
 
     public String runState() {
-        return run("query-status").path("status").asText();
+        return run("query-status").path("status").asString("");
     }
 
     public void setMigrationCapabilities(boolean enabled, String... names) {

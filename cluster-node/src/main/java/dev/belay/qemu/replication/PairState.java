@@ -1,5 +1,6 @@
 package dev.belay.qemu.replication;
 
+import dev.belay.input.CheckedJson;
 import dev.belay.model.PairAddress;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.Since;
@@ -146,8 +147,9 @@ public record PairState(
     public static Optional<PairState> read(ReplicaFiles files) throws IOException {
         return Files.exists(files.pairStateFile())
                 ? Optional.of(
-                        StoredJson.MAPPER.readValue(
-                                files.pairStateFile().toFile(), PairState.class))
+                        CheckedJson.read(() ->
+                                StoredJson.MAPPER.readValue(
+                                        files.pairStateFile().toFile(), PairState.class)))
                 : Optional.empty();
     }
 

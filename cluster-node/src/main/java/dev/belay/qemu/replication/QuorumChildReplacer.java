@@ -34,7 +34,7 @@ public final class QuorumChildReplacer {
         PairQemuArguments.placeholderNodes(
                         diskIndex, peerEpoch, qmp.sizeInBytes(QemuCommand.topNodeName(diskIndex)))
                 .stream()
-                .filter(node -> !childrenByNode.containsKey(node.path("node-name").asText()))
+                .filter(node -> !childrenByNode.containsKey(node.path("node-name").asString("")))
                 .forEach(node -> qmp.run("blockdev-add", node));
         var children = childrenByNode.getOrDefault(quorumNode, Map.of());
         if (!children.containsValue(placeholderNode)) {

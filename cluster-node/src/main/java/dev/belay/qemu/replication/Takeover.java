@@ -282,10 +282,10 @@ public final class Takeover {
      */
     private static String runAndGetStatus(PairQmp qmp, List<Command> commands) {
         var replies = qmp.runAll(commands.stream());
-        var migrationStatus = replies.get(replies.size() - 2).path("status").asText();
+        var migrationStatus = replies.get(replies.size() - 2).path("status").asString("");
         return migrationStatus.equals("colo")
                 ? migrationStatus
-                : replies.getLast().path("status").asText();
+                : replies.getLast().path("status").asString("");
     }
 
     /**

@@ -1,6 +1,5 @@
 package dev.belay.qemu.replication;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Threads;
@@ -17,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Disables flushes of a lockstep secondary's overlays. Overlays are the files that hold the

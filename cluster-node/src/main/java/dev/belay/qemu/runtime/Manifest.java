@@ -1,5 +1,6 @@
 package dev.belay.qemu.runtime;
 
+import dev.belay.input.CheckedJson;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
@@ -172,8 +173,8 @@ public record Manifest(
     public static Optional<Manifest> read(Path file) throws IOException {
         return Files.exists(file)
                 ? Optional.of(
-                        StoredJson.MAPPER
-                                .readValue(file.toFile(), Manifest.class)
+                        CheckedJson.read(() ->
+                                        StoredJson.MAPPER.readValue(file.toFile(), Manifest.class))
                                 .withoutStaleProcesses())
                 : Optional.empty();
     }

@@ -1,5 +1,6 @@
 package dev.belay.qemu.runtime;
 
+import dev.belay.input.CheckedJson;
 import dev.belay.os.DurableFile;
 import dev.belay.os.ProcessId;
 import dev.belay.qemu.host.StoredJson;
@@ -26,7 +27,9 @@ public final class StuckQemu {
         if (Files.notExists(marker)) {
             return;
         }
-        var qemu = StoredJson.MAPPER.readValue(marker.toFile(), ProcessId.class);
+        var qemu =
+                CheckedJson.read(
+                        () -> StoredJson.MAPPER.readValue(marker.toFile(), ProcessId.class));
         if (qemu.isAlive()) {
             throw new HypervisorException(
                     "An earlier QEMU of %s (PID %d) is still waiting for this server's storage. Fix the storage or reboot the server."

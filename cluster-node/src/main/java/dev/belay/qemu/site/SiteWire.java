@@ -4,12 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.StreamReadConstraints;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializationFeature;
-import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.input.FieldReader;
 import dev.belay.input.Mappers;
 import java.io.ByteArrayInputStream;
@@ -21,6 +15,12 @@ import java.util.Optional;
 import java.util.zip.Deflater;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.cfg.DateTimeFeature;
 
 /**
  * Encodes what sites send each other. Decoding trusts nothing, and fails only with an IOException.
@@ -29,46 +29,33 @@ public final class SiteWire {
     /** Above the largest answer, which is a batch of blocks. */
     public static final int MAX_ANSWER_BYTES = 3 << 20;
 
-    private static final int MAX_VALUES = 200_000;
+    private static final StreamReadConstraints LIMITS =
+            StreamReadConstraints.builder().maxTokenCount(200_000).maxNestingDepth(20).build();
 
     /** A later release may add fields. */
     private static final ObjectMapper MAPPER =
-            Mappers.fieldsOnlyBuilder()
-                    .addModule(new JavaTimeModule())
-                    .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
+            Mappers.fieldsOnlyBuilder(JsonFactory.builder().streamReadConstraints(LIMITS).build())
+                    .disable(DateTimeFeature.WRITE_DATES_AS_TIMESTAMPS)
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                     .withConfigOverride(
                             List.class,
                             list ->
-                                    list.setSetterInfo(
+                                    list.setNullHandling(
                                             JsonSetter.Value.forContentNulls(Nulls.FAIL)))
                     .build();
-
-    static {
-        MAPPER.getFactory()
-                .setStreamReadConstraints(
-                        StreamReadConstraints.builder()
-                                .maxTokenCount(MAX_VALUES)
-                                .maxNestingDepth(20)
-                                .build());
-    }
 
     private SiteWire() {}
 
     public static String toJson(Object value) {
-        try {
-            return MAPPER.writeValueAsString(value);
-        } catch (JsonProcessingException e) {
-            throw new IllegalStateException("Cannot write " + value.getClass().getSimpleName(), e);
-        }
+        return MAPPER.writeValueAsString(value);
     }
 
     public static <T> T parse(byte[] json, Class<T> type) throws IOException {
         try {
             return Optional.ofNullable(MAPPER.readValue(json, type))
                     .orElseThrow(() -> new IOException("The message is empty"));
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new IOException(
                     "A message is invalid: "
                             + FieldReader.toDisplayText(e.getOriginalMessage(), 200),

@@ -1,6 +1,5 @@
 package dev.belay.qemu.storage;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.spec.DiskKind;
@@ -206,7 +205,7 @@ public final class SharedDiskWriter {
         return QemuImgCommand.convert(settings).withArgs("-n").withDirectWrites(true);
     }
 
-    private static String fileName(DiskStorage storage) throws JsonProcessingException {
+    private static String fileName(DiskStorage storage) {
         return "json:" + StoredJson.MAPPER.writeValueAsString(Map.of("file", storage.node()));
     }
 

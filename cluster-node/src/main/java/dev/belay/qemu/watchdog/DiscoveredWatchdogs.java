@@ -1,16 +1,16 @@
 package dev.belay.qemu.watchdog;
 
-import com.fasterxml.jackson.core.JsonFactory;
 import dev.belay.model.Incarnation;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Keeps a running VM alive between a node restart and the moment when Belay reattaches to the VM.
@@ -45,16 +45,16 @@ public final class DiscoveredWatchdogs {
         boolean isRunning = false;
         try (var parser = JSON.createParser(files.manifest().toFile())) {
             while (parser.nextValue() != null) {
-                switch (parser.getParsingContext().pathAsPointer().toString()) {
+                switch (parser.streamReadContext().pathAsPointer().toString()) {
                     case "/right/incarnation/value" ->
                             incarnation = new Incarnation(parser.getLongValue());
                     case "/phase" ->
-                            isRunning = Manifest.Phase.RUNNING.name().equals(parser.getText());
+                            isRunning = Manifest.Phase.RUNNING.name().equals(parser.getString());
                     case "/spec" -> parser.skipChildren();
                     default -> {}
                 }
             }
-        } catch (IOException | IllegalArgumentException e) {
+        } catch (JacksonException | IllegalArgumentException e) {
             log.debug("Cannot scan the manifest in {}", files.dir(), e);
             return Optional.empty();
         }

@@ -3,10 +3,10 @@ package dev.belay.cli.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Checks what {@code vm backups --remove-damaged} removes. */
 class BackupListTest {
@@ -22,7 +22,7 @@ class BackupListTest {
 
     private static List<String> select(ObjectNode... rows) {
         return BackupList.selectDamaged(List.of(rows)).stream()
-                .map(row -> row.path("folder").asText())
+                .map(row -> row.path("folder").asString())
                 .toList();
     }
 

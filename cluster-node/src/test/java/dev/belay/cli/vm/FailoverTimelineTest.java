@@ -2,16 +2,14 @@ package dev.belay.cli.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 
 /** Tests the summary line of a failover timeline. */
 class FailoverTimelineTest {
-    private static String render(String targetJson, String totalMsJson)
-            throws JsonProcessingException {
+    private static String render(String targetJson, String totalMsJson) {
         var failover =
                 """
                 [{"number": 1, "cause": "server alpha is lost", "from": "alpha", "to": %s,
@@ -20,24 +18,24 @@ class FailoverTimelineTest {
                         .formatted(targetJson, totalMsJson);
         var text = new StringWriter();
         try (var out = new PrintWriter(text)) {
-            FailoverTimeline.print(out, "web", new ObjectMapper().readTree(failover));
+            FailoverTimeline.print(out, "web", Mappers.PLAIN.readTree(failover));
         }
         return text.toString();
     }
 
     @Test
-    void showsBothServersWhenVmMoves() throws JsonProcessingException {
+    void showsBothServersWhenVmMoves() {
         assertThat(render("\"beta\"", "7250"))
                 .startsWith("Failover 1: from alpha to beta, 7.250 s");
     }
 
     @Test
-    void reportsRestartOnSameServer() throws JsonProcessingException {
+    void reportsRestartOnSameServer() {
         assertThat(render("\"alpha\"", "700")).startsWith("Failover 1: stays on alpha, 0.700 s");
     }
 
     @Test
-    void marksUnfinishedFailoverAsInProgress() throws JsonProcessingException {
+    void marksUnfinishedFailoverAsInProgress() {
         assertThat(render("null", "null"))
                 .startsWith("Failover 1: from alpha to ")
                 .contains("in progress");

@@ -152,7 +152,7 @@ class VmHabitsTest {
         assertThat(after.upToDateServers()).isNotEmpty().isEqualTo(before.upToDateServers());
         assertThat(node.cluster.vms().getFirst().spec().startAfter())
                 .containsExactly(new VmName("shop"));
-        assertThat(node.get("/api/v1/backups").body().findValuesAsText("vm"))
+        assertThat(node.get("/api/v1/backups").body().findValuesAsString("vm"))
                 .containsExactly("shop");
         assertThat(cli.run("vm rename shop store")).isEqualTo(1);
         assertThat(cli.err()).contains("Start it once first");

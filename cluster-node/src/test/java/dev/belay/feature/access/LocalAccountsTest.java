@@ -25,7 +25,7 @@ class LocalAccountsTest {
                 admin.send("POST", "/tokens", "{name: prometheus, role: metrics, forSeconds: 600}")
                         .body()
                         .path("token")
-                        .asText());
+                        .asString());
 
         assertThat(prometheus.get("/metrics").status()).isEqualTo(200);
         assertThat(List.of("/vms", "/events", "/vms/web/screenshot", "/session"))

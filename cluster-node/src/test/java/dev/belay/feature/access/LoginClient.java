@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Permissions;
 import dev.belay.decision.access.Role;
@@ -8,11 +7,10 @@ import dev.belay.decision.access.SecretHash;
 import dev.belay.http.Caller;
 import dev.belay.http.Json;
 import dev.belay.http.TestNode;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
 
 /** Sends requests as one user would from another machine. */
 final class LoginClient {
@@ -30,11 +28,11 @@ final class LoginClient {
 
     record Answer(int status, JsonNode body) {
         String problem() {
-            return body.path("type").asText().replace("urn:belay:problem:", "");
+            return body.path("type").asString().replace("urn:belay:problem:", "");
         }
 
         String detail() {
-            return body.path("detail").asText();
+            return body.path("detail").asString();
         }
     }
 
@@ -61,15 +59,10 @@ final class LoginClient {
         response.headers()
                 .firstValue("Set-Cookie")
                 .ifPresent(cookie -> token = cookie.replaceAll("^[^=]*=|;.*", ""));
-        try {
-            boolean isJson =
-                    response.headers().firstValue("Content-Type").orElse("").contains("json");
-            return new Answer(
-                    response.statusCode(),
-                    isJson ? Json.MAPPER.readTree(response.body()) : Json.MAPPER.nullNode());
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        boolean isJson = response.headers().firstValue("Content-Type").orElse("").contains("json");
+        return new Answer(
+                response.statusCode(),
+                isJson ? Json.MAPPER.readTree(response.body()) : Json.MAPPER.nullNode());
     }
 
     /** Adds a user as root, and returns the invitation code. */

@@ -2,9 +2,6 @@ package dev.belay.feature.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Permissions;
@@ -16,6 +13,7 @@ import dev.belay.http.FakeCluster;
 import dev.belay.http.HttpApi;
 import dev.belay.http.SharedTokenAuth;
 import dev.belay.http.TestNode;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
@@ -39,6 +37,8 @@ import org.apache.pekko.stream.javadsl.Sink;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * Tests the permissions of each role. The routes are called directly with a simulated remote
@@ -110,7 +110,7 @@ class RolesTest {
                         .toStrict(Duration.ofSeconds(5).toMillis(), SYSTEM)
                         .toCompletableFuture()
                         .join();
-        return new ObjectMapper().readTree(((HttpEntity.Strict) entity).getData().utf8String());
+        return Mappers.PLAIN.readTree(((HttpEntity.Strict) entity).getData().utf8String());
     }
 
     /**
@@ -133,7 +133,7 @@ class RolesTest {
                 var uri =
                         path.getKey().replace("{name}", "web").replace("{backup}", "one")
                                 + "?invalid=1";
-                var minimumRole = operation.getValue().path("x-role").asText();
+                var minimumRole = operation.getValue().path("x-role").asString();
                 for (var tokenName : List.of("", "metrics", "viewer", "operator", "admin")) {
                     boolean isAllowed =
                             minimumRole.equals("anybody")
@@ -203,7 +203,7 @@ class RolesTest {
                         SCOPED_OPERATOR,
                         REMOTE_ADDRESS);
         assertThat(response.status().intValue()).isEqualTo(403);
-        assertThat(bodyJson(response).path("detail").asText())
+        assertThat(bodyJson(response).path("detail").asString())
                 .contains("'shop'", "operator of web*", "Nothing was changed");
         assertThat(
                         send(
@@ -409,7 +409,7 @@ class RolesTest {
 
         var response = send(listRequest, "", "127.0.0.1");
         assertThat(response.status().intValue()).isEqualTo(401);
-        assertThat(bodyJson(response).path("hint").asText()).contains("belay login");
+        assertThat(bodyJson(response).path("hint").asString()).contains("belay login");
         assertThat(bodyJson(response).path("accounts").asBoolean()).isTrue();
         assertThat(send(listRequest, "viewer", "127.0.0.1").status().intValue()).isEqualTo(200);
     }

@@ -16,7 +16,7 @@ class TotpTest {
     private final TestNode node = new TestNode();
     private final LoginClient ada = LoginClient.withSession(node, "ada", Role.ADMIN);
     private final Secret key =
-            new Secret(ada.send("POST", "/session/totp/key", "").body().path("key").asText());
+            new Secret(ada.send("POST", "/session/totp/key", "").body().path("key").asString());
     private final long step = Instant.now().getEpochSecond() / 30;
 
     @AfterEach
@@ -55,7 +55,7 @@ class TotpTest {
     @Test
     void eachCodeWorksOnceAndSecretsStayHidden() {
         assertThat(enable(step - 10).detail()).contains("incorrect");
-        var recoveryCode = enable(step).body().path("recoveryCodes").get(0).asText();
+        var recoveryCode = enable(step).body().path("recoveryCodes").get(0).asString();
         var nextCode = "code: '%s'".formatted(OneTimeCodes.codeAt(key, step + 1));
 
         assertThat(logIn("").problem()).isEqualTo("code-required");
@@ -79,7 +79,7 @@ class TotpTest {
                 ada.send("POST", "/tokens", "{name: script, role: viewer, forSeconds: 600}")
                         .body()
                         .path("token")
-                        .asText());
+                        .asString());
 
         ada.send("PUT", "/totp-requirement", "");
 
@@ -101,7 +101,7 @@ class TotpTest {
         }
         assertThat(logIn(wrongCode).detail()).contains("Too many failed logins");
 
-        var invitation = ada.send("POST", "/users/ada/reset", "").body().path("word").asText();
+        var invitation = ada.send("POST", "/users/ada/reset", "").body().path("word").asString();
         var login =
                 new LoginClient(node)
                         .sendWithPassword(

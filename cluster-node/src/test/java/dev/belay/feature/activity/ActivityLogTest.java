@@ -48,9 +48,9 @@ class ActivityLogTest {
                         "%s: %s: %s %s"
                                 .formatted(
                                         entry.path("user").isNull() ? "Belay" : "user",
-                                        entry.path("text").asText(),
-                                        entry.path("result").asText(),
-                                        entry.path("detail").asText())
+                                        entry.path("text").asString(),
+                                        entry.path("result").asString(),
+                                        entry.path("detail").asString())
                                 .strip())
                 .toList()
                 .reversed();
@@ -137,8 +137,8 @@ class ActivityLogTest {
                             .run(system);
             reporter.poll();
             var listed = node.get("/api/v1/tasks").body().get(0);
-            assertThat(listed.path("node").asText()).isEqualTo("beta");
-            assertThat(listed.path("waitingFor").asText())
+            assertThat(listed.path("node").asString()).isEqualTo("beta");
+            assertThat(listed.path("waitingFor").asString())
                     .contains("beta, which is not responding");
 
             assertThat(node.send("DELETE", "/api/v1/tasks/" + task.id(), "", "").status())

@@ -2,12 +2,11 @@ package dev.belay.feature.alert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.status.Concern;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +15,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 class WebhookTest {
     /** An alert whose text is oversized and contains chat markup. */
@@ -31,31 +31,30 @@ class WebhookTest {
                     Instant.EPOCH);
 
     private static JsonNode payloadBodyFor(String url) throws IOException {
-        return new ObjectMapper().readTree(new Webhook(url, "auto").alertPayload(ALERT).body());
+        return Mappers.PLAIN.readTree(new Webhook(url, "auto").alertPayload(ALERT).body());
     }
 
     /** The first URL matches no known service, so it gets Belay's own JSON format. */
     @Test
     void payloadMatchesFormatAndSizeLimitOfEachService() throws IOException {
-        assertThat(payloadBodyFor("https://chat.example.org/discord.com/1").fieldNames())
-                .toIterable()
+        assertThat(payloadBodyFor("https://chat.example.org/discord.com/1").propertyNames())
                 .contains("text", "over", "begun", "concern");
-        assertThat(payloadBodyFor("https://hooks.slack.com/services/T/B/x").path("text").asText())
+        assertThat(payloadBodyFor("https://hooks.slack.com/services/T/B/x").path("text").asString())
                 .contains("&lt;!channel&gt;");
         assertThat(payloadBodyFor("https://discord.com/api/webhooks/1/x/slack").has("text"))
                 .isTrue();
         var discord = payloadBodyFor("https://discord.com/api/webhooks/1/x?wait=true");
-        assertThat(discord.path("content").asText())
+        assertThat(discord.path("content").asString())
                 .startsWith("web is down")
                 .hasSizeLessThan(2000)
                 .doesNotContain("](");
         assertThat(discord.at("/allowed_mentions/parse")).hasToString("[]");
         var google = payloadBodyFor("https://chat.googleapis.com/v1/spaces/A/messages?key=k");
-        assertThat(google.fieldNames()).toIterable().containsExactly("text");
+        assertThat(google.propertyNames()).containsExactly("text");
         assertThat(google.toString()).doesNotContain("<users");
         var teams = payloadBodyFor("https://prod-1.westeurope.logic.azure.com:443/workflows/1");
-        assertThat(teams.at("/attachments/0/content/type").asText()).isEqualTo("AdaptiveCard");
-        assertThat(teams.at("/attachments/0/content/body/0/text").asText())
+        assertThat(teams.at("/attachments/0/content/type").asString()).isEqualTo("AdaptiveCard");
+        assertThat(teams.at("/attachments/0/content/body/0/text").asString())
                 .isEqualTo("web is down");
         var ntfy = new Webhook("https://push.example.org/belay", "ntfy").alertPayload(ALERT);
         assertThat(ntfy.headers()).containsEntry("Title", "web is down");

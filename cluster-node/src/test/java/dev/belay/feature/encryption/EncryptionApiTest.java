@@ -3,7 +3,6 @@ package dev.belay.feature.encryption;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.encryption.EncryptionState.NodeKey;
@@ -12,6 +11,7 @@ import dev.belay.http.TestNode;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the API for cluster encryption and node keys. In the JSON, "wanted" means that encryption

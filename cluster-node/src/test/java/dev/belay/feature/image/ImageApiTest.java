@@ -58,7 +58,7 @@ class ImageApiTest {
 
         var image = node.get(IMAGES_PATH).body().path(0);
 
-        assertThat(image.path("name").asText()).isEqualTo("debian");
+        assertThat(image.path("name").asString()).isEqualTo("debian");
         assertThat(image.path("servers").toString()).isEqualTo("[\"alpha\"]");
         assertThat(image.path("lacking").toString())
                 .isEqualTo("[{\"server\":\"beta\",\"why\":\"not transferred yet\"}]");
@@ -73,8 +73,8 @@ class ImageApiTest {
         var response = createWebVm("kind: mirrored, image: debian", ", image: drivers.iso");
 
         assertThat(response.status()).isEqualTo(201);
-        assertThat(response.body().at("/disks/0/path").asText()).isEqualTo("debian");
-        assertThat(response.body().at("/cdroms/0/image").asText()).isEqualTo("drivers.iso");
+        assertThat(response.body().at("/disks/0/path").asString()).isEqualTo("debian");
+        assertThat(response.body().at("/cdroms/0/image").asString()).isEqualTo("drivers.iso");
         assertThat(storedWebSpec().disks().getFirst())
                 .extracting(DiskSpec::path, DiskSpec::format)
                 .containsExactly(Optional.of("debian@" + CHECKSUM + ".qcow2"), "qcow2");
@@ -173,7 +173,7 @@ class ImageApiTest {
                 "in use",
                 "VM db");
 
-        assertThat(node.get(IMAGES_PATH).body().at("/0/name").asText()).isEqualTo("win.iso");
+        assertThat(node.get(IMAGES_PATH).body().at("/0/name").asString()).isEqualTo("win.iso");
     }
 
     /** A partitioned node may be unaware of new VMs that use the image. */
@@ -188,7 +188,7 @@ class ImageApiTest {
                 "not-ready",
                 "out of date");
 
-        assertThat(node.get(IMAGES_PATH).body().at("/0/name").asText()).isEqualTo("debian");
+        assertThat(node.get(IMAGES_PATH).body().at("/0/name").asString()).isEqualTo("debian");
     }
 
     /**
@@ -212,7 +212,7 @@ class ImageApiTest {
                         savedSpec.replace("\"web\"", "\"web2\""));
 
         assertThat(response.status()).as("%s", response.body()).isEqualTo(201);
-        assertThat(response.body().at("/disks/1/path").asText()).isEqualTo("debian");
+        assertThat(response.body().at("/disks/1/path").asString()).isEqualTo("debian");
     }
 
     @Test

@@ -112,7 +112,7 @@ class ImageTransferTest {
                                 .body())
                 .contains("\"done\":true");
         assertThat(addedImageSizes).containsExactly((long) CONTENT.length());
-        assertThat(node.get("/api/v1/tasks").body().at("/0/state").asText()).isEqualTo("DONE");
+        assertThat(node.get("/api/v1/tasks").body().at("/0/state").asString()).isEqualTo("DONE");
     }
 
     @Test
@@ -148,7 +148,7 @@ class ImageTransferTest {
                                         "small")
                                 .body()
                                 .path("detail")
-                                .asText())
+                                .asString())
                 .contains("only 100 MiB are free");
         assertThat(download("/whole")).contains("only 100 MiB are free");
         assertThat(addedImageSizes).isEmpty();
@@ -229,7 +229,7 @@ class ImageTransferTest {
                                         "text")
                                 .body()
                                 .path("detail")
-                                .asText())
+                                .asString())
                 .contains("file 'a.txt' is");
     }
 }

@@ -480,7 +480,7 @@ class ImportApiTest {
                         .body()
                         .at("/vms/0");
 
-        assertThat(vm.at("/file/nics/0/mac").asText()).isEqualTo(exportWriter.mac());
+        assertThat(vm.at("/file/nics/0/mac").asString()).isEqualTo(exportWriter.mac());
         assertThat(vm.path("warnings").toString()).contains("--disk virtio0=PATH");
         assertRefused(configFile, "--disk virtio0=PATH");
         assertThat(

@@ -2,7 +2,6 @@ package dev.belay.feature.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.encryption.EncryptionState.NodeKey;
@@ -27,6 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests how machines join a cluster whose traffic is encrypted. The keys are WireGuard public keys.
@@ -90,7 +90,7 @@ class EncryptedJoinTest {
     }
 
     private String issueJoinToken() {
-        return node.post("/api/v1/servers").body().path("token").asText();
+        return node.post("/api/v1/servers").body().path("token").asString();
     }
 
     private JoinResponse join(String token, String fields)
@@ -156,8 +156,8 @@ class EncryptedJoinTest {
     void suggestsRemediesWhenJoiningNodeLacksWireGuard() throws Exception {
         var problem = join(issueJoinToken(), "\"address\": \"10.0.0.12\"").body();
 
-        assertThat(problem.path("detail").asText()).contains("no WireGuard");
-        assertThat(problem.path("hint").asText())
+        assertThat(problem.path("detail").asString()).contains("no WireGuard");
+        assertThat(problem.path("hint").asString())
                 .contains("wireguard-tools", "belay cluster encrypt --off");
     }
 
@@ -169,7 +169,7 @@ class EncryptedJoinTest {
                         .path("encryption")
                         .path("keys");
 
-        assertThat(keys.valueStream().map(key -> key.path("node").asText()))
+        assertThat(keys.valueStream().map(key -> key.path("node").asString()))
                 .containsExactlyInAnyOrder("alpha", "bravo");
     }
 }

@@ -35,9 +35,9 @@ class MembershipApiTest {
         var secondResponse = node.post("/api/v1/servers");
 
         assertThat(firstResponse.status()).isEqualTo(201);
-        var token = firstResponse.body().path("token").asText();
+        var token = firstResponse.body().path("token").asString();
         assertThat(token).matches("[0-9a-z]{20,26}");
-        assertThat(secondResponse.body().path("token").asText()).isNotEqualTo(token);
+        assertThat(secondResponse.body().path("token").asString()).isNotEqualTo(token);
         assertThat(node.cluster.state(Singletons.MEMBERS).toString()).doesNotContain(token);
     }
 

@@ -39,13 +39,13 @@ class ServerApiTest {
 
         assertThat(response.status()).isEqualTo(200);
         assertThat(response.body().path("disarmed").asBoolean()).isTrue();
-        assertThat(response.body().path("until").asText()).startsWith("2026-11-01T12:30:00");
+        assertThat(response.body().path("until").asString()).startsWith("2026-11-01T12:30:00");
         assertThat(node.get("/api/v1/disarm").body()).isEqualTo(response.body());
-        assertThat(node.get("/api/v1/health/ready").body().path("disarmed").asText())
+        assertThat(node.get("/api/v1/health/ready").body().path("disarmed").asString())
                 .contains("by ada: new switch");
-        assertThat(node.get("/api/v1/vms/web").body().path("explanation").asText())
+        assertThat(node.get("/api/v1/vms/web").body().path("explanation").asString())
                 .contains("by ada: new switch");
-        assertThat(node.get("/api/v1/vms/web").body().path("protection").asText())
+        assertThat(node.get("/api/v1/vms/web").body().path("protection").asString())
                 .isEqualTo("DEGRADED");
         assertThat(node.get("/api/v1/events?from=1").body().toString())
                 .contains("\"kind\":\"cluster\"", "ClusterDisarmed");
@@ -87,14 +87,14 @@ class ServerApiTest {
     @Test
     void showsQuarantineReasonUntilServerIsReleased() {
         node.cluster.quarantineAlpha();
-        assertThat(node.get("/api/v1/servers/alpha").body().path("explanation").asText())
+        assertThat(node.get("/api/v1/servers/alpha").body().path("explanation").asString())
                 .contains("quarantined", "3 times")
                 .contains("belay server release alpha");
 
         var response = node.post("/api/v1/servers/alpha/release");
 
         assertThat(response.status()).isEqualTo(202);
-        assertThat(response.body().path("explanation").asText()).doesNotContain("quarantined");
+        assertThat(response.body().path("explanation").asString()).doesNotContain("quarantined");
         assertThat(node.post("/api/v1/servers/alpha/release").status())
                 .as("repeated request")
                 .isEqualTo(202);
@@ -120,9 +120,9 @@ class ServerApiTest {
         var maintenance = enterResponse.body().path("maintenance");
         assertThat(maintenance.path("empty").asBoolean()).isFalse();
         assertThat(maintenance.path("restartVms").asBoolean()).isFalse();
-        assertThat(maintenance.path("remaining").get(0).path("vm").asText()).isEqualTo("web");
+        assertThat(maintenance.path("remaining").get(0).path("vm").asString()).isEqualTo("web");
         assertThat(maintenance.path("remaining").get(0).path("moves").asBoolean()).isFalse();
-        assertThat(enterResponse.body().path("explanation").asText())
+        assertThat(enterResponse.body().path("explanation").asString())
                 .contains(": 1 ", "1 requiring manual action");
         assertThat(
                         node.post("/api/v1/servers/alpha/maintenance?restartVms=true")
@@ -154,7 +154,7 @@ class ServerApiTest {
         var response = confirmOff("alpha", "{\"confirm\": \"alpha\"}");
 
         assertThat(response.status()).isEqualTo(202);
-        assertThat(response.body().path("explanation").asText())
+        assertThat(response.body().path("explanation").asString())
                 .contains("as soon as fencing is complete");
         assertThat(node.cluster.alphaState).isInstanceOf(ServerState.Fencing.class);
     }

@@ -2,10 +2,8 @@ package dev.belay.feature.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.http.TestNode;
+import dev.belay.input.Mappers;
 import dev.belay.model.VmName;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -16,6 +14,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /** Checks that the bundled dashboard and alert rules use only metrics that nodes export. */
 class MonitoringFilesTest {
@@ -44,7 +44,7 @@ class MonitoringFilesTest {
     }
 
     private static List<String> promQlExpressions(JsonNode document) {
-        return document.findValuesAsText("expr");
+        return document.findValuesAsString("expr");
     }
 
     private void assertMetricsExported(List<String> expressions) {
@@ -60,12 +60,10 @@ class MonitoringFilesTest {
     @Test
     void allDashboardMetricsAreExported() throws IOException {
         var dashboard =
-                new ObjectMapper()
-                        .readTree(
-                                Files.readString(
-                                        PACKAGE_DIRECTORY.resolve("belay-dashboard.json")));
+                Mappers.PLAIN.readTree(
+                        Files.readString(PACKAGE_DIRECTORY.resolve("belay-dashboard.json")));
 
-        assertThat(dashboard.path("panels").findValuesAsText("title")).doesNotHaveDuplicates();
+        assertThat(dashboard.path("panels").findValuesAsString("title")).doesNotHaveDuplicates();
         assertThat(promQlExpressions(dashboard)).hasSameSizeAs(dashboard.path("panels"));
         assertMetricsExported(promQlExpressions(dashboard));
     }
@@ -76,7 +74,7 @@ class MonitoringFilesTest {
                 new YAMLMapper()
                         .readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-alerts.yaml")));
 
-        assertThat(rules.findValuesAsText("alert"))
+        assertThat(rules.findValuesAsString("alert"))
                 .hasSameSizeAs(promQlExpressions(rules))
                 .isNotEmpty();
         assertMetricsExported(promQlExpressions(rules));

@@ -34,13 +34,13 @@ class OverviewApiTest {
 
         var overview = node.get("/api/v1/overview").body();
 
-        assertThat(overview.path("node").asText()).isEqualTo("alpha");
-        assertThat(overview.at("/status/scope").asText()).isEqualTo("1 VM, 2 servers");
-        assertThat(overview.path("nodes").findValuesAsText("name"))
+        assertThat(overview.path("node").asString()).isEqualTo("alpha");
+        assertThat(overview.at("/status/scope").asString()).isEqualTo("1 VM, 2 servers");
+        assertThat(overview.path("nodes").findValuesAsString("name"))
                 .containsExactly("alpha", "beta", "gamma");
-        assertThat(overview.at("/nodes/0/ifItDies").asText()).isEqualTo("1 VM would restart");
-        assertThat(overview.at("/vms/0/condition").asText()).isEqualTo("PROTECTED");
-        assertThat(overview.at("/vms/0/primary").asText()).isEqualTo("alpha");
+        assertThat(overview.at("/nodes/0/ifItDies").asString()).isEqualTo("1 VM would restart");
+        assertThat(overview.at("/vms/0/condition").asString()).isEqualTo("PROTECTED");
+        assertThat(overview.at("/vms/0/primary").asString()).isEqualTo("alpha");
     }
 
     @Test
@@ -51,8 +51,8 @@ class OverviewApiTest {
 
         var overview = node.get("/api/v1/overview").body();
 
-        assertThat(overview.at("/vms/0/condition").asText()).isEqualTo("OFF");
-        assertThat(overview.at("/status/sentence").asText()).startsWith("No VMs");
+        assertThat(overview.at("/vms/0/condition").asString()).isEqualTo("OFF");
+        assertThat(overview.at("/status/sentence").asString()).startsWith("No VMs");
     }
 
     @Test
@@ -62,8 +62,8 @@ class OverviewApiTest {
         var response = node.get("/api/v1/concerns");
 
         assertThat(response.raw().headers().firstValue("Belay-Current")).hasValue("false");
-        assertThat(response.body().path("health").asText()).isEqualTo("UNKNOWN");
-        assertThat(response.body().at("/concerns/0/id").asText()).isEqualTo("votes/cluster");
+        assertThat(response.body().path("health").asString()).isEqualTo("UNKNOWN");
+        assertThat(response.body().at("/concerns/0/id").asString()).isEqualTo("votes/cluster");
     }
 
     /** The field "fates" holds the forecast for each VM. BOOTS means that the VM restarts. */
@@ -73,8 +73,8 @@ class OverviewApiTest {
 
         var forecast = node.get("/api/v1/servers/alpha/what-if").body().at("/fates/0");
 
-        assertThat(forecast.path("outcome").asText()).isEqualTo("BOOTS");
-        assertThat(forecast.path("server").asText()).isEqualTo("beta");
+        assertThat(forecast.path("outcome").asString()).isEqualTo("BOOTS");
+        assertThat(forecast.path("server").asString()).isEqualTo("beta");
         assertThat(node.cluster.vms()).as("the forecast changes nothing").hasSize(1);
         assertProblem(node.get("/api/v1/servers/omega/what-if"), 404, "server-not-found", "omega");
     }
@@ -94,12 +94,12 @@ class OverviewApiTest {
         var runningDrill = node.get(path).body();
         var finishedDrill = node.get(path).body();
 
-        assertThat(runningDrill.path("stage").asText()).isEqualTo("CUT");
-        assertThat(finishedDrill.path("stage").asText()).isEqualTo("BACK");
+        assertThat(runningDrill.path("stage").asString()).isEqualTo("CUT");
+        assertThat(finishedDrill.path("stage").asString()).isEqualTo("BACK");
         assertThat(finishedDrill.path("asForecast").asBoolean()).isTrue();
-        assertThat(finishedDrill.at("/vms/0/forecast/outcome").asText()).isEqualTo("BOOTS");
-        assertThat(finishedDrill.at("/vms/0/measured/outcome").asText()).isEqualTo("BOOTS");
-        assertThat(finishedDrill.at("/vms/0/measured/server").asText()).isEqualTo("beta");
+        assertThat(finishedDrill.at("/vms/0/forecast/outcome").asString()).isEqualTo("BOOTS");
+        assertThat(finishedDrill.at("/vms/0/measured/outcome").asString()).isEqualTo("BOOTS");
+        assertThat(finishedDrill.at("/vms/0/measured/server").asString()).isEqualTo("beta");
     }
 
     @Test

@@ -71,7 +71,7 @@ class VersionApiTest {
         }
         assertProblem(node.post("/api/v1/arm"), 503, "not-ready", "Nothing was changed");
         assertThat(node.get("/api/v1/cluster/version").status()).isEqualTo(200);
-        assertThat(node.post("/api/v1/cluster/version/finish").body().path("hint").asText())
+        assertThat(node.post("/api/v1/cluster/version/finish").body().path("hint").asString())
                 .isEqualTo("Run: remedy");
         assertThat(node.post("/api/v1/cluster/version/finish?off=beta").status()).isEqualTo(200);
     }

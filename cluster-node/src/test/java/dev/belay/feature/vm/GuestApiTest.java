@@ -134,7 +134,7 @@ class GuestApiTest {
         var response = node.get(VM_PATH + "/screen");
 
         assertThat(response.status()).isEqualTo(426);
-        assertThat(response.body().path("hint").asText()).contains("belay vm screen");
+        assertThat(response.body().path("hint").asString()).contains("belay vm screen");
     }
 
     @Test
@@ -144,6 +144,6 @@ class GuestApiTest {
         var response = node.get(VM_PATH + "/screenshot");
 
         assertThat(response.status()).isEqualTo(409);
-        assertThat(response.body().path("detail").asText()).isEqualTo("The VM has no screen.");
+        assertThat(response.body().path("detail").asString()).isEqualTo("The VM has no screen.");
     }
 }

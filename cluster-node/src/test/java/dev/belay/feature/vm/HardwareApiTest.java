@@ -2,8 +2,6 @@ package dev.belay.feature.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.http.TestNode;
 import dev.belay.input.NicAddresses;
@@ -23,6 +21,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 class HardwareApiTest {
     private static final String WEB_PATH = "/api/v1/vms/web";
@@ -52,7 +52,7 @@ class HardwareApiTest {
 
     @Test
     void warnsAboutDuplicateUuid() {
-        var uuid = createStoppedVm("").path("uuid").asText();
+        var uuid = createStoppedVm("").path("uuid").asString();
 
         var duplicate =
                 node.send(
@@ -70,8 +70,8 @@ class HardwareApiTest {
     void newVmGetsCpuLevelAndUuidAndRngDevice() {
         var vm = createStoppedVm("");
 
-        assertThat(vm.path("cpu").asText()).startsWith("x86-64-v");
-        assertThat(vm.path("uuid").asText()).hasSize(36);
+        assertThat(vm.path("cpu").asString()).startsWith("x86-64-v");
+        assertThat(vm.path("uuid").asString()).hasSize(36);
         assertThat(vm.path("rng").asBoolean()).isTrue();
         assertThat(vm.has("tpm") || vm.has("generationId")).isFalse();
     }
@@ -82,8 +82,8 @@ class HardwareApiTest {
 
         var vm = createStoppedVm(WINDOWS_FIELDS + ", generationId: " + oldGenerationId);
 
-        assertThat(vm.at("/disks/1/name").asText()).isEqualTo("tpm-state");
-        assertThat(vm.path("generationId").asText()).hasSize(36).isNotEqualTo(oldGenerationId);
+        assertThat(vm.at("/disks/1/name").asString()).isEqualTo("tpm-state");
+        assertThat(vm.path("generationId").asString()).hasSize(36).isNotEqualTo(oldGenerationId);
     }
 
     /** A backup stores the output of {@code SpecFields.toJson}. */
@@ -116,7 +116,7 @@ class HardwareApiTest {
     void cpuAutoKeepsExistingCpuLevel() {
         createStoppedVm(", cpu: x86-64-v3");
 
-        assertThat(sendSpec("PUT", WEB_PATH, ", cpu: auto").body().path("cpu").asText())
+        assertThat(sendSpec("PUT", WEB_PATH, ", cpu: auto").body().path("cpu").asString())
                 .isEqualTo("x86-64-v3");
     }
 
@@ -152,8 +152,8 @@ class HardwareApiTest {
         var changedVm =
                 sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes")
                         .body();
-        assertThat(changedVm.path("cpu").asText()).startsWith("x86-64-v");
-        assertThat(changedVm.path("uuid").asText()).hasSize(36);
+        assertThat(changedVm.path("cpu").asString()).startsWith("x86-64-v");
+        assertThat(changedVm.path("uuid").asString()).hasSize(36);
         assertThat(changedVm.path("disks")).hasSize(2);
         assertThat(sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", tpm: no").body().path("disks"))
                 .hasSize(1);
@@ -163,9 +163,9 @@ class HardwareApiTest {
     void cpuFlagsAreKeptUntilExplicitlyRemoved() {
         var vm = createStoppedVm(", cpu: \"EPYC,+pdpe1gb,+ibpb\"");
 
-        assertThat(vm.path("cpu").asText()).isEqualTo("EPYC");
+        assertThat(vm.path("cpu").asString()).isEqualTo("EPYC");
         assertThat(sendSpec("PUT", WEB_PATH, "").body().path("cpuFlags"))
-                .map(JsonNode::asText)
+                .map(JsonNode::asString)
                 .containsExactly("ibpb", "pdpe1gb");
         assertThat(sendSpec("PUT", WEB_PATH, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
     }
@@ -175,12 +175,12 @@ class HardwareApiTest {
         var mac =
                 createStoppedVm(", nics: [{bridge: br0}, {bridge: br1}]")
                         .at("/nics/1/mac")
-                        .asText();
+                        .asString();
         var nicFields = ", nics: [{bridge: br1}]";
 
         var changedVm = sendSpec("PUT", WEB_PATH, nicFields).body();
 
-        assertThat(changedVm.at("/nics/0/mac").asText())
+        assertThat(changedVm.at("/nics/0/mac").asString())
                 .isEqualTo(mac)
                 .isEqualTo(NicAddresses.generateMac(new VmName("web"), 1));
         assertThat(changedVm.at("/nics/0/slot").asInt()).isEqualTo(1);
@@ -199,7 +199,7 @@ class HardwareApiTest {
                         .body()
                         .at("/nics/0");
         assertThat(nic.path("slot").asInt()).isEqualTo(1);
-        assertThat(nic.path("mac").asText()).hasSize(17).isNotEqualTo(mac);
+        assertThat(nic.path("mac").asString()).hasSize(17).isNotEqualTo(mac);
     }
 
     @Test
@@ -210,7 +210,7 @@ class HardwareApiTest {
                         node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [empty]")
                                 .body()
                                 .path("bootOrder"))
-                .map(JsonNode::asText)
+                .map(JsonNode::asString)
                 .containsExactly("empty", "root");
         var originalSpec = node.cluster.vms().getFirst().vm().spec();
         assertThat(bootOnceFrom("empty").raw().body()).contains("with an ISO: rescue");
@@ -222,7 +222,7 @@ class HardwareApiTest {
                         node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [root]")
                                 .body()
                                 .path("pending")
-                                .findValuesAsText("field"))
+                                .findValuesAsString("field"))
                 .containsExactly("bootOrder");
     }
 

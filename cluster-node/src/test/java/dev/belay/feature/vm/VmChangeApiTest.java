@@ -3,7 +3,6 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.http.ApiLimits;
@@ -28,6 +27,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests changes to VMs, and the orphaned disks that remain after a VM is deleted. Servers store
@@ -67,7 +67,7 @@ class VmChangeApiTest {
     }
 
     private static String errorDetail(Response response) {
-        return response.body().path("detail").asText();
+        return response.body().path("detail").asString();
     }
 
     @Test
@@ -89,7 +89,7 @@ class VmChangeApiTest {
         var list =
                 "[{name: web, memoryMiB: 128, level: component, disks: [{name: root, kind: mirrored, sizeMiB: 64}]}]";
 
-        assertThat(sendYaml("PUT", WEB_PATH, list).body().path("level").asText())
+        assertThat(sendYaml("PUT", WEB_PATH, list).body().path("level").asString())
                 .isEqualTo("COMPONENT");
     }
 
@@ -98,7 +98,7 @@ class VmChangeApiTest {
         createWebVm("");
         var response = sendYaml("PUT", WEB_PATH, spec(256, 64));
         assertThat(response.status()).isEqualTo(202);
-        assertThat(response.body().path("pending").findValuesAsText("field"))
+        assertThat(response.body().path("pending").findValuesAsString("field"))
                 .containsExactly("memoryMiB");
         assertThat(node.cluster.vms().getFirst().spec().memoryMiB()).isEqualTo(128);
     }
@@ -129,7 +129,7 @@ class VmChangeApiTest {
 
         var response = sendYaml("PUT", cdromPath, "image: /srv/a.iso");
         assertThat(response.status()).isEqualTo(202);
-        assertThat(response.body().at("/cdroms/0/image").asText()).isEqualTo("/srv/a.iso");
+        assertThat(response.body().at("/cdroms/0/image").asString()).isEqualTo("/srv/a.iso");
         assertThat(node.send("DELETE", cdromPath, "", "").body().at("/cdroms/0/image").isNull())
                 .isTrue();
 
@@ -186,7 +186,7 @@ class VmChangeApiTest {
         createWebVm("");
         var response = sendYaml("POST", VMS_PATH, spec(256, 64));
         assertThat(response.status()).isEqualTo(409);
-        assertThat(response.body().path("hint").asText()).contains("belay vm change -f");
+        assertThat(response.body().path("hint").asString()).contains("belay vm change -f");
     }
 
     @Test
@@ -221,8 +221,8 @@ class VmChangeApiTest {
         node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
         assertThat(sendYaml("POST", VMS_PATH + "?of=web&start=false", shopSpec).status())
                 .isEqualTo(201);
-        assertThat(listDisks().findValuesAsText("free")).containsExactly("false");
-        assertThat(listDisks().findValuesAsText("explanation").getFirst())
+        assertThat(listDisks().findValuesAsString("free")).containsExactly("false");
+        assertThat(listDisks().findValuesAsString("explanation").getFirst())
                 .contains("'shop'", "when it starts");
     }
 
@@ -257,8 +257,8 @@ class VmChangeApiTest {
         node.cluster.diskFiles.add(diskFile("/legs/web.before-e2/root.raw", true, 1));
 
         assertThat(listDisks().path("silent").toString()).isEqualTo("[\"beta\"]");
-        assertThat(listDisks().findValuesAsText("free")).containsExactly("true", "false");
-        assertThat(listDisks().findValuesAsText("newest")).containsExactly("true", "true");
+        assertThat(listDisks().findValuesAsString("free")).containsExactly("true", "false");
+        assertThat(listDisks().findValuesAsString("newest")).containsExactly("true", "true");
 
         var refusal = removeDiskFile("/legs/web/root.raw");
         assertThat(refusal.status()).isEqualTo(409);
@@ -277,9 +277,9 @@ class VmChangeApiTest {
         createWebVm("");
         node.send("DELETE", WEB_PATH + "?force=true", "", "");
         node.cluster.diskFiles.add(diskFile("/legs/web/root.raw", false, 1));
-        assertThat(listDisks().findValuesAsText("free")).containsExactly("true");
+        assertThat(listDisks().findValuesAsString("free")).containsExactly("true");
         node.cluster.isPartitioned = true;
-        assertThat(listDisks().findValuesAsText("free")).containsExactly("false");
+        assertThat(listDisks().findValuesAsString("free")).containsExactly("false");
         assertThat(removeDiskFile("/legs/web/root.raw").status()).isEqualTo(409);
     }
 
@@ -296,13 +296,13 @@ class VmChangeApiTest {
                         sendYaml("PUT", WEB_PATH, spec(128, 64) + "\npriority: 7\n")
                                 .body()
                                 .path("level")
-                                .asText())
+                                .asString())
                 .isEqualTo("COMPONENT");
         assertThat(
                         sendYaml("PUT", WEB_PATH, spec(128, 64) + "\nlevel: restart\n")
                                 .body()
                                 .path("level")
-                                .asText())
+                                .asString())
                 .isEqualTo("RESTART");
     }
 
@@ -331,15 +331,15 @@ class VmChangeApiTest {
                         sendYaml("PUT", WEB_PATH, spec(256, 64) + "vapic: no")
                                 .body()
                                 .path("vapic")
-                                .asText())
+                                .asString())
                 .isEqualTo("false");
-        assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).body().path("vapic").asText())
+        assertThat(sendYaml("PUT", WEB_PATH, spec(128, 64)).body().path("vapic").asString())
                 .isEqualTo("false");
         assertThat(
                         sendYaml("POST", VMS_PATH, spec(128, 64).replace("web", "fresh"))
                                 .body()
                                 .path("vapic")
-                                .asText())
+                                .asString())
                 .isEqualTo("false");
     }
 
@@ -435,7 +435,7 @@ class VmChangeApiTest {
                 .isEqualTo(202);
         var deferred = sendYaml("PUT", WEB_PATH, base + "healthCheck: {type: watchdog}").body();
         assertThat(changed.has("pending")).isFalse();
-        assertThat(deferred.path("pending").findValuesAsText("field"))
+        assertThat(deferred.path("pending").findValuesAsString("field"))
                 .isNotEmpty()
                 .allMatch(field -> field.startsWith("healthCheck"));
     }

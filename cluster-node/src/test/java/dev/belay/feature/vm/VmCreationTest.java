@@ -60,7 +60,7 @@ class VmCreationTest {
         var repeatResponse = create("?ifMissing=true", TestNode.validVmSpec("web"));
 
         assertThat(repeatResponse.status()).isEqualTo(200);
-        assertThat(repeatResponse.body().path("state").asText()).isEqualTo("Stopped");
+        assertThat(repeatResponse.body().path("state").asString()).isEqualTo("Stopped");
     }
 
     @Test
@@ -73,7 +73,7 @@ class VmCreationTest {
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.body()).hasSize(2);
-        assertThat(response.body().findValuesAsText("state")).containsOnly("Running");
+        assertThat(response.body().findValuesAsString("state")).containsOnly("Running");
         assertThat(node.cluster.vmRequests)
                 .extracting(request -> WireNames.of(request.getClass()))
                 .containsExactly("Create", "Create", "Start", "Start");
@@ -120,7 +120,7 @@ class VmCreationTest {
                         "",
                         "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
-        assertThat(response.body().path("detail").asText())
+        assertThat(response.body().path("detail").asString())
                 .contains("may not have created web", "before deleting");
         assertThat(node.cluster.vmRequests).noneMatch(VmInput.Delete.class::isInstance);
     }
@@ -132,7 +132,7 @@ class VmCreationTest {
 
         create("", SPEC_TEMPLATE.formatted("web", "shared", "/srv/web.img"));
 
-        assertThat(node.get("/api/v1/vms/web").body().at("/disks/0/format").asText())
+        assertThat(node.get("/api/v1/vms/web").body().at("/disks/0/format").asString())
                 .isEqualTo("qcow2");
     }
 

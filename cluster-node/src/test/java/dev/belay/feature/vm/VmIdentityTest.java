@@ -90,7 +90,7 @@ class VmIdentityTest {
                             "POST",
                             "/vms?" + request.getValue(),
                             SPEC.formatted(request.getKey(), "sizeMiB: 8"));
-            assertThat(response.body().path("detail").asText()).contains("No orphaned disks");
+            assertThat(response.body().path("detail").asString()).contains("No orphaned disks");
         }
         assertThat(node.cluster.vms()).hasSize(1);
     }
@@ -150,7 +150,7 @@ class VmIdentityTest {
         assertThat(owners.findByName(new VmName("shop")).orElseThrow().hasBackup("/b/web-1"))
                 .isTrue();
         assertThat(owners.findByName(WEB).orElseThrow().hasBackup("/b/web-1")).isFalse();
-        assertThat(send("GET", "/backups/owner?vmId=" + id, "").body().path("vm").asText())
+        assertThat(send("GET", "/backups/owner?vmId=" + id, "").body().path("vm").asString())
                 .isEqualTo("shop");
     }
 
@@ -203,7 +203,7 @@ class VmIdentityTest {
                         "/vms/web/replace",
                         SPEC.formatted("web", BACKUP).replace("64", "1000"));
 
-        assertThat(response.body().path("detail").asText()).contains("could not start again");
+        assertThat(response.body().path("detail").asString()).contains("could not start again");
         assertThat(vm("web")).isEqualTo(before);
     }
 

@@ -81,7 +81,7 @@ class VmRenamerTest {
                         .body();
         var successor = node.send("POST", "/api/v1/vms", "application/yaml", spec.formatted("web"));
 
-        assertThat(changed.at("/cloudInit/instance").asText()).isEqualTo("web");
+        assertThat(changed.at("/cloudInit/instance").asString()).isEqualTo("web");
         assertThat(successor.status()).isEqualTo(201);
         assertThat(successor.body().at("/nics/0/mac")).isNotEqualTo(changed.at("/nics/0/mac"));
     }

@@ -50,7 +50,7 @@ class DirtyTrackingWorkaroundTest {
             // TLBs of both CPUs.
             assertThat(tlbFlushCount(qmp)).isGreaterThanOrEqualTo(initialFlushes + 4);
             assertThat(chipsetRegisters(qmp)).isEqualTo(initialRegisters);
-            assertThat(qmp.run("query-status").path("status").asText()).isEqualTo("paused");
+            assertThat(qmp.run("query-status").path("status").asString()).isEqualTo("paused");
         }
     }
 
@@ -84,6 +84,6 @@ class DirtyTrackingWorkaroundTest {
 
     private static String runMonitorCommand(PairQmp qmp, String command) {
         return qmp.run("human-monitor-command", QmpClient.arguments().put("command-line", command))
-                .asText();
+                .asString();
     }
 }

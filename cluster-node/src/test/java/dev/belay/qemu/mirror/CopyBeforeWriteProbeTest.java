@@ -3,8 +3,6 @@ package dev.belay.qemu.mirror;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.BareQemu;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQmp;
@@ -18,6 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * During a backup, QEMU copies each old block before the guest overwrites it. The backup job does
@@ -49,7 +49,7 @@ class CopyBeforeWriteProbeTest {
             // This write forces a copy of the old block long before the job reaches that block.
             write(qmp, "cbw-filter", OFFSET_NEAR_END);
             await().atMost(TIMEOUT)
-                    .until(() -> backupJob(qmp).path("status").asText().equals("pending"));
+                    .until(() -> backupJob(qmp).path("status").asString().equals("pending"));
             assertThat(backupJob(qmp).has("error")).isFalse();
             assertThat(new CopyBeforeWriteProbe(qmp, "cbw-filter").isSnapshotIntact())
                     .isEqualTo(!injectError);

@@ -3,9 +3,7 @@ package dev.belay.qemu.qmp;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.os.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,6 +21,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 @Timeout(300)
 class QmpClientTest {
@@ -78,18 +78,18 @@ class QmpClientTest {
             var replies = new ArrayList<CompletableFuture<JsonNode>>();
             var expectedEvents = new ArrayList<String>();
             for (var line : script) {
-                var step = new ObjectMapper().readTree(line);
+                var step = Mappers.PLAIN.readTree(line);
                 if (step.path("received").has("event")) {
-                    expectedEvents.add(step.at("/received/event").asText());
+                    expectedEvents.add(step.at("/received/event").asString());
                 }
-                if (step.at("/sent/execute").isTextual()
-                        && !step.at("/sent/execute").asText().equals("qmp_capabilities")) {
+                if (step.at("/sent/execute").isString()
+                        && !step.at("/sent/execute").asString().equals("qmp_capabilities")) {
                     var arguments =
                             step.at("/sent/arguments") instanceof ObjectNode recordedArguments
                                     ? recordedArguments
                                     : QmpClient.arguments();
                     replies.add(
-                            client.execute(step.at("/sent/execute").asText(), arguments, TIMEOUT)
+                            client.execute(step.at("/sent/execute").asString(), arguments, TIMEOUT)
                                     .toCompletableFuture());
                     // Wait for the reply but ignore its outcome, because some recorded replies are
                     // errors.

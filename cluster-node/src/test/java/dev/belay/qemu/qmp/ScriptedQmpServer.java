@@ -1,7 +1,6 @@
 package dev.belay.qemu.qmp;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -12,13 +11,15 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A fake QEMU that replays a recorded QMP session, and verifies that the client sends the recorded
  * commands.
  */
 public final class ScriptedQmpServer implements AutoCloseable {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     private final ServerSocketChannel server;
     private final CompletableFuture<Void> completion = new CompletableFuture<>();
@@ -62,7 +63,7 @@ public final class ScriptedQmpServer implements AutoCloseable {
         if (step.has("received")) {
             send(client, step.get("received").toString() + "\r\n");
         } else if (step.has("raw")) {
-            send(client, step.get("raw").asText());
+            send(client, step.get("raw").asString());
         } else if (step.has("silence")) {
             reader.readLine();
         } else {

@@ -2,7 +2,7 @@ package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CloudInit;
 import dev.belay.model.spec.CloudNetwork;
@@ -75,10 +75,10 @@ class CloudInitSeedIsoTest {
                 .isEqualTo(iso.capacity());
         assertThat(files).containsOnlyKeys("\0", "\1", "META-DATA.;1", "USER-DATA.;1");
         assertThat(files).containsEntry("USER-DATA.;1", SCRIPT);
-        var metaData = new ObjectMapper().readTree(files.get("META-DATA.;1"));
-        assertThat(metaData.path("instance-id").asText()).isEqualTo("web");
-        assertThat(metaData.path("local-hostname").asText()).isEqualTo("shop");
-        assertThat(metaData.path("public-keys").path(0).asText())
+        var metaData = Mappers.PLAIN.readTree(files.get("META-DATA.;1"));
+        assertThat(metaData.path("instance-id").asString()).isEqualTo("web");
+        assertThat(metaData.path("local-hostname").asString()).isEqualTo("shop");
+        assertThat(metaData.path("public-keys").path(0).asString())
                 .isEqualTo("ssh-ed25519 AAAA \"me\"");
     }
 

@@ -5,7 +5,6 @@ import static dev.belay.qemu.replica.RunningReplicaFixture.statusQuery;
 import static dev.belay.qemu.replica.RunningReplicaFixture.statusReply;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
@@ -22,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * While a VM has a second replica on another server, the two form a pair, and a {@link

@@ -2,8 +2,7 @@ package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -18,10 +17,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** A fake QEMU guest agent that listens on a Unix socket and records the commands it receives. */
 final class FakeGuestAgent implements AutoCloseable {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     final List<String> commands = new CopyOnWriteArrayList<>();
 
@@ -69,7 +70,7 @@ final class FakeGuestAgent implements AutoCloseable {
     }
 
     private String handle(JsonNode request) {
-        var command = request.path("execute").asText();
+        var command = request.path("execute").asString();
         commands.add(command);
         return switch (command) {
             case "guest-sync" -> successReply(request.at("/arguments/id").asLong());

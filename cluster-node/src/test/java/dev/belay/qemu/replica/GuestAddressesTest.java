@@ -2,7 +2,7 @@ package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.model.spec.NicSpec;
 import java.io.IOException;
 import java.util.List;
@@ -13,13 +13,12 @@ class GuestAddressesTest {
     @Test
     void reportsOnlyAddressesOfConfiguredNics() throws IOException {
         var agentReply =
-                new ObjectMapper()
-                        .readTree(
-                                """
-                                [{"hardware-address": "00:00:00:00:00:00", "ip-addresses": [{"ip-address": "127.0.0.1"}]},
-                                 {"hardware-address": "52:54:00:AB:34:56", "ip-addresses":
-                                   [{"ip-address": "192.0.2.7"}, {"ip-address": "fe80::1%4"}, {"ip-address": "no address"}]}]
-                                """);
+                Mappers.PLAIN.readTree(
+                        """
+                        [{"hardware-address": "00:00:00:00:00:00", "ip-addresses": [{"ip-address": "127.0.0.1"}]},
+                         {"hardware-address": "52:54:00:AB:34:56", "ip-addresses":
+                           [{"ip-address": "192.0.2.7"}, {"ip-address": "fe80::1%4"}, {"ip-address": "no address"}]}]
+                        """);
 
         var nics =
                 GuestAddressChannel.addressesByNic(

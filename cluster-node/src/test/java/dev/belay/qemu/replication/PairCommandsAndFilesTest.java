@@ -3,7 +3,6 @@ package dev.belay.qemu.replication;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -40,6 +39,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the QEMU command lines and the files of a lockstep VM's primary and secondary, without

@@ -2,7 +2,6 @@ package dev.belay.qemu.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
@@ -38,6 +37,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests the QEMU command line, manifest and status files of a replica (a VM's process on one
@@ -193,10 +193,10 @@ class ReplicaCommandAndFilesTest {
                         new CdromSpec("drivers", Optional.empty()));
         var args = qemuArgs(vmSpec(Optional.empty()).withCdroms(drives));
         var isoNode = QemuCommand.isoNode(0, "/srv/a.iso");
-        var name = isoNode.path("node-name").asText();
+        var name = isoNode.path("node-name").asString();
 
         assertThat(name).hasSizeLessThanOrEqualTo(31);
-        assertThat(QemuCommand.isoNode(0, "/srv/b.iso").path("node-name").asText())
+        assertThat(QemuCommand.isoNode(0, "/srv/b.iso").path("node-name").asString())
                 .isNotEqualTo(name);
         assertThat(args)
                 .contains(isoNode.toString())

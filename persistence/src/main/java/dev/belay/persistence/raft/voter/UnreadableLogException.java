@@ -29,7 +29,8 @@ public final class UnreadableLogException extends IOException {
             if (message.contains("initRaftLog") && cause != null) {
                 return Optional.of(new UnreadableLogException(settings, cause));
             }
-            if (message.contains("stored MD5") || thrown instanceof InvalidProtocolBufferException) {
+            if (message.contains("stored MD5")
+                    || thrown instanceof InvalidProtocolBufferException) {
                 return Optional.of(new UnreadableLogException(settings, thrown));
             }
         }
