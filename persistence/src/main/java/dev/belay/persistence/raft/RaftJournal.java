@@ -261,7 +261,13 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             } else {
                 client.schedule(
                         FAILURE_REPORT_GRACE,
-                        () -> reportFatal("This node's Raft peer stopped unexpectedly"));
+                        () ->
+                                reportFatal(
+                                        "This node's Raft peer stopped unexpectedly"
+                                                + new JournalDiskSpace(settings.directory())
+                                                        .lowSpaceProblem()
+                                                        .map(": "::concat)
+                                                        .orElse("")));
             }
             return;
         }

@@ -13,6 +13,8 @@ import java.util.Arrays;
 import org.apache.ratis.protocol.exceptions.ChecksumException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a voter whose last log write was only partly stored because of a power failure. */
 class TornLogTest {
@@ -44,24 +46,63 @@ class TornLogTest {
         }
     }
 
+    /** Ratis leaves an empty file if the disk is full. */
+    @ParameterizedTest
+    @ValueSource(strings = {"", "garbage"})
+    void voterWithDamagedConfigurationFileTakesItFromItsLog(String content) throws Exception {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitResult(voters.journal("a").append(appendCommand("vm|a", 1, "x")));
+            awaitOffsetOnVoterC(voters, 1);
+            voters.stopVoter("c");
+            Files.writeString(findFile(voters.directory("c"), "raft-meta.conf"), content);
+
+            voters.startVoter("c");
+
+            awaitResult(voters.journal("a").append(appendCommand("vm|a", 2, "x")));
+            awaitOffsetOnVoterC(voters, 2);
+        }
+    }
+
+    @Test
+    void voterThatHasLostItsConfigurationFailsToStart() throws Exception {
+        try (var voters = TestVoters.start(directory, 3)) {
+            awaitResult(voters.journal("a").append(appendCommand("vm|a", 1, "x")));
+            awaitOffsetOnVoterC(voters, 1);
+            voters.stopVoter("c");
+            Files.writeString(findFile(voters.directory("c"), "raft-meta.conf"), "");
+            Files.delete(findFile(voters.directory("c"), "log_inprogress"));
+
+            assertThatThrownBy(() -> voters.startVoter("c"))
+                    .rootCause()
+                    .hasMessageContaining("raft-meta.conf is damaged");
+            assertThat(voters.dataLossErrors)
+                    .singleElement()
+                    .asString()
+                    .contains("belay server readmit c");
+        }
+    }
+
+    private static Path findFile(Path voterDirectory, String prefix) throws IOException {
+        try (var files = Files.walk(voterDirectory)) {
+            return files.filter(file -> file.getFileName().toString().startsWith(prefix))
+                    .findFirst()
+                    .orElseThrow();
+        }
+    }
+
     private static void awaitOffsetOnVoterC(TestVoters voters, long offset) {
         await().atMost(TestVoters.TIMEOUT)
                 .until(() -> voters.journal("c").newestOffset() == offset);
     }
 
     private static void corruptLogTail(Path voterDirectory) throws IOException {
-        try (var files = Files.walk(voterDirectory)) {
-            var logFile =
-                    files.filter(file -> file.getFileName().toString().startsWith("log_inprogress"))
-                            .findFirst()
-                            .orElseThrow();
-            var bytes = Files.readAllBytes(logFile);
-            int end = bytes.length;
-            while (bytes[end - 1] == 0) {
-                end--;
-            }
-            Arrays.fill(bytes, end - 40, end - 20, (byte) 7);
-            Files.write(logFile, bytes);
+        var logFile = findFile(voterDirectory, "log_inprogress");
+        var bytes = Files.readAllBytes(logFile);
+        int end = bytes.length;
+        while (bytes[end - 1] == 0) {
+            end--;
         }
+        Arrays.fill(bytes, end - 40, end - 20, (byte) 7);
+        Files.write(logFile, bytes);
     }
 }

@@ -34,7 +34,7 @@ public final class JournalDiskSpace {
         return problemIfBelow(MIN_BYTES_TO_START);
     }
 
-    Optional<String> lowSpaceProblem() {
+    public Optional<String> lowSpaceProblem() {
         return problemIfBelow(LOW_SPACE_BYTES);
     }
 

@@ -339,7 +339,11 @@ public final class JournalStateMachine extends BaseStateMachine {
             return;
         }
         isStoreBroken = true;
-        store.closeWithoutCommit();
+        try {
+            store.closeWithoutCommit();
+        } catch (RuntimeException e) {
+            cause.addSuppressed(e);
+        }
         try {
             storeDirectory.discard("store operation failed: " + cause);
         } catch (IOException e) {

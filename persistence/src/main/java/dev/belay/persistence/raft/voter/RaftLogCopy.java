@@ -18,19 +18,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.server.raftlog.segmented.LogSegment;
-import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.apache.ratis.util.MD5FileUtil;
-import org.apache.ratis.util.SizeInBytes;
 
 /**
  * A working copy of a stopped voter's state, which can be extended and saved as the start of a new
@@ -109,26 +104,9 @@ public final class RaftLogCopy implements AutoCloseable {
     }
 
     private void replay(Path logDirectory) throws IOException {
-        var configurationFile = logDirectory.resolve("raft-meta.conf");
-        if (Files.exists(configurationFile)) {
-            readVoters(LogEntryProto.parseFrom(Files.readAllBytes(configurationFile)));
-        }
-        try (var files = Files.list(logDirectory)) {
-            var segments =
-                    files.map(LogSegmentPath::matchLogSegment)
-                            .filter(Objects::nonNull)
-                            .sorted(Comparator.comparing(LogSegmentPath::getStartEnd))
-                            .toList();
-            for (var segment : segments) {
-                LogSegment.readSegmentFile(
-                        segment.getPath().toFile(),
-                        segment.getStartEnd(),
-                        SizeInBytes.valueOf(2L * RatisConfig.MAX_COMMAND_BYTES),
-                        CorruptionPolicy.EXCEPTION,
-                        null,
-                        this::replayEntry);
-            }
-        }
+        var files = new RaftLogFiles(logDirectory);
+        files.storedConfiguration().ifPresent(this::readVoters);
+        files.forEachEntry(this::replayEntry);
     }
 
     private void replayEntry(LogEntryProto entry) {

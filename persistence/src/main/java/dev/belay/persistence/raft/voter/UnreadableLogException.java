@@ -2,7 +2,6 @@ package dev.belay.persistence.raft.voter;
 
 import java.io.IOException;
 import java.util.Optional;
-import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 
 /**
  * Thrown when a voter's log, or the snapshot on which it is based, cannot be read. The message
@@ -29,8 +28,7 @@ public final class UnreadableLogException extends IOException {
             if (message.contains("initRaftLog") && cause != null) {
                 return Optional.of(new UnreadableLogException(settings, cause));
             }
-            if (message.contains("stored MD5")
-                    || thrown instanceof InvalidProtocolBufferException) {
+            if (message.contains("stored MD5")) {
                 return Optional.of(new UnreadableLogException(settings, thrown));
             }
         }

@@ -99,7 +99,7 @@ public final class VoterPeer implements AutoCloseable {
             directory.assignTo(settings.node());
         }
         directory.deleteLeftovers();
-        flushLogToDisk();
+        prepareLogFiles();
         var address = address(settings);
         var properties =
                 RatisConfig.serverProperties(settings, address.getHost(), address.getPort());
@@ -147,9 +147,10 @@ public final class VoterPeer implements AutoCloseable {
                 .contains(settings.node());
     }
 
-    private void flushLogToDisk() throws IOException {
+    private void prepareLogFiles() throws IOException {
         try {
             RaftFileSync.syncOpenSegments(directory.logDirectory());
+            new RaftLogFiles(directory.logDirectory()).removeDamagedConfiguration();
         } catch (IOException e) {
             if (diskSpace.diskFullMessage(e).isPresent()) {
                 throw e;
