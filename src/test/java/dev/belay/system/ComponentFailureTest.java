@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
@@ -71,6 +72,30 @@ class ComponentFailureTest {
         });
         cluster.awaitRunning(VM_NAME);
         assertThat(cluster.vm(VM_NAME).path("protection").asString()).isNotEqualTo("PROTECTED");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"DISK_HANG, timed out", "DISK_ERROR, input/output error"})
+    void doctorNamesFailedDiskAndExits(ComponentFault fault, String finding) throws Exception {
+        var server = cluster.otherServer(cluster.serverOf(VM_NAME));
+        cluster.lab().injectFault(server, fault);
+
+        var doctor =
+                Script.processBuilder(
+                                "ip",
+                                "netns",
+                                "exec",
+                                cluster.lab().namespace(server),
+                                "../../belay",
+                                "doctor",
+                                "--json",
+                                "--config",
+                                cluster.lab().configFile(server).toString())
+                        .start();
+
+        assertThat(doctor.waitFor(ClusterDriver.TIMEOUT)).as("doctor has exited").isTrue();
+        assertThat(doctor.inputReader().readAllAsString())
+                .containsPattern("\"disk [^\"]*/disks/%s\"[^}]*%s".formatted(server, finding));
     }
 
     @ParameterizedTest

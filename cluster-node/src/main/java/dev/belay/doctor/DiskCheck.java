@@ -28,6 +28,25 @@ final class DiskCheck implements Check {
     private static final Duration CRITICAL_WRITE_LATENCY = Duration.ofMillis(100);
 
     /**
+     * Another process writes first, because a process cannot exit while one of its threads waits
+     * for a hung disk. The subshell outlives the timeout, and removes its file later.
+     */
+    private static final String PROBE_SCRIPT =
+            """
+            (
+              file=$(mktemp -p "$0" belay-doctor.XXXXXX) || exit
+              dd if=/dev/zero of="$file" count=1 conv=fsync
+              rm "$file"
+            )
+            exit
+            """;
+
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final String FAILED_DISK_REMEDY =
+            "Check the kernel log (journalctl -k) and replace the disk.";
+
+    /**
      * The measured state of a directory.
      *
      * @param settingKey the setting that configures the directory
@@ -51,12 +70,17 @@ final class DiskCheck implements Check {
 
     @Override
     public Finding timeoutFinding() {
-        return Finding.bad(
+        return hungFinding(
                 SUBJECT,
+                disksDir.equals(dataDir) ? dataDir.toString() : dataDir + " or " + disksDir);
+    }
+
+    private static Finding hungFinding(String subject, String directories) {
+        return Finding.bad(
+                subject,
                 "A small write to %s timed out. The disk is hung or extremely slow."
-                        .formatted(
-                                disksDir.equals(dataDir) ? dataDir : dataDir + " or " + disksDir),
-                "Check the kernel log (journalctl -k) and replace the disk.");
+                        .formatted(directories),
+                FAILED_DISK_REMEDY);
     }
 
     @Override
@@ -83,8 +107,25 @@ final class DiskCheck implements Check {
     private static Finding checkDirectory(
             String settingKey, Path directory, Mounts mounts, boolean isRoot) throws IOException {
         var missingMount = mounts.findMissingMount(directory);
-        return missingMount.isPresent()
-                ? notMountedFinding(directory, missingMount.get())
+        if (missingMount.isPresent()) {
+            return notMountedFinding(directory, missingMount.get());
+        }
+        var probe =
+                Tool.run(
+                        PROBE_TIMEOUT,
+                        List.of(
+                                "sh",
+                                "-c",
+                                PROBE_SCRIPT,
+                                nearestExistingDirectory(directory).toString()));
+        if (probe.status() < 0) {
+            return hungFinding(SUBJECT + " " + directory, directory.toString());
+        }
+        return probe.output().contains("Input/output error")
+                ? Finding.bad(
+                        SUBJECT + " " + directory,
+                        "A small write failed with an input/output error.",
+                        FAILED_DISK_REMEDY)
                 : evaluate(measure(settingKey, directory), isRoot);
     }
 

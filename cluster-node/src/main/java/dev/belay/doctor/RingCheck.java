@@ -19,7 +19,8 @@ record RingCheck(QemuSettings settings) implements Check {
         if (!settings.storage().usesRing()) {
             return List.of(
                     Finding.good(
-                            SUBJECT, "Mirrored disks use NBD, because belay.storage.ring is off."));
+                            SUBJECT,
+                            "Mirrored disks use NBD from a VM's next start or migration, because belay.storage.ring is off."));
         }
         return List.of(
                 RingSelfTest.findProblem(settings)
