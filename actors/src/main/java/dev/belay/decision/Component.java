@@ -66,6 +66,12 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         FAILED
     }
 
+    /** Returns this faulty component as it is shown once it works again, but is not trusted yet. */
+    public Component onProbation() {
+        return new Component(
+                kind, name, health, "it works again, and counts as healthy after a waiting time");
+    }
+
     /** Returns whether VMs that use this component should run on another server. */
     public boolean isUnhealthy() {
         return health.compareTo(Health.DEGRADED) >= 0;

@@ -65,11 +65,13 @@ public record ComponentStateMachine(
             }
             if (severityChange < 0) {
                 return reported.isUnhealthy() && goodPolls + 1 < requiredGoodPolls(maxRecoveryPolls)
-                        ? new TrackedComponent(reported, 0, goodPolls + 1, recentFailures)
+                        ? afterBetterPoll(reading, maxRecoveryPolls)
                         : withReported(reading);
             }
-            if (reading.health() != Health.HEALTHY && reading.kind().describesRedundancy()) {
-                // The reason tells, for example, that a rebuild has begun.
+            if (reading.health() != Health.HEALTHY
+                    && (reading.kind().describesRedundancy()
+                            || reported.equals(reported.onProbation()))) {
+                // The reason tells, for example, that a rebuild has begun or the fault is back.
                 return new TrackedComponent(reading, 0, 0, recentFailures);
             }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:
@@ -79,6 +81,23 @@ public record ComponentStateMachine(
             return reported.health() == Health.HEALTHY
                     ? afterHealthyPoll(nextReported)
                     : new TrackedComponent(reported, 0, 0, recentFailures);
+        }
+
+        /** The reason changes only after part of the wait, so that flapping causes few reports. */
+        private TrackedComponent afterBetterPoll(Component reading, long maxRecoveryPolls) {
+            boolean worksAgain =
+                    reading.health() == Health.HEALTHY
+                            && goodPolls >= requiredGoodPolls(maxRecoveryPolls) / 8;
+            var next = worksAgain ? reported.onProbation() : reported;
+            if (reading.isUnhealthy() && reported.equals(reported.onProbation())) {
+                next =
+                        new Component(
+                                reported.kind(),
+                                reported.name(),
+                                reported.health(),
+                                reading.reason());
+            }
+            return new TrackedComponent(next, 0, goodPolls + 1, recentFailures);
         }
 
         private TrackedComponent withReported(Component reading) {

@@ -213,29 +213,32 @@ final class NodeConcerns {
                                         : "Server %s has an unhealthy component")
                         .formatted(node.name()),
                 ServerExplanation.asSentence(ServerExplanation.unhealthyReason(component)),
-                switch (component.kind()) {
-                    case DISK ->
-                            "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
-                    case DRIVE, MEMORY ->
-                            "Replace the component. VMs migrate away automatically where possible.";
-                    case DISK_SPEED -> "Check the disk and its controller. " + SLOW_PEER_NOTE;
-                    case UPLINK, LINK_LOSS, LINK_DELAY -> LINK_REMEDY;
-                    case TEMPERATURE -> "Check the fans and the room temperature.";
-                    case RAID ->
-                            "Replace the failed drive, unless the array is already rebuilding. On the server, see: mdadm --detail /dev/"
-                                    + component.name();
-                    case ZFS_POOL ->
-                            "Replace the failed drive, unless the pool is already resilvering. On the server, see: zpool status "
-                                    + component.name();
-                    case POWER_SUPPLY ->
-                            "Check its cable and circuit, or replace it. If it is missing on purpose, add it to belay.bmc.ignore, and restart the node process.";
-                    case FAN ->
-                            "Replace the fan. If it is missing on purpose, add it to belay.bmc.ignore, and restart the node process.";
-                    case BOND ->
-                            "Check the member's cable, switch port and NIC. If you removed it on purpose, restart the node process.";
-                    case PRESSURE ->
-                            "Migrate VMs to another server with belay vm move, or add capacity.";
-                });
+                component.equals(component.onProbation())
+                        ? "Wait. The waiting time is longer if the fault has recurred."
+                        : switch (component.kind()) {
+                            case DISK ->
+                                    "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
+                            case DRIVE, MEMORY ->
+                                    "Replace the component. VMs migrate away automatically where possible.";
+                            case DISK_SPEED ->
+                                    "Check the disk and its controller. " + SLOW_PEER_NOTE;
+                            case UPLINK, LINK_LOSS, LINK_DELAY -> LINK_REMEDY;
+                            case TEMPERATURE -> "Check the fans and the room temperature.";
+                            case RAID ->
+                                    "Replace the failed drive, unless the array is already rebuilding. On the server, see: mdadm --detail /dev/"
+                                            + component.name();
+                            case ZFS_POOL ->
+                                    "Replace the failed drive, unless the pool is already resilvering. On the server, see: zpool status "
+                                            + component.name();
+                            case POWER_SUPPLY ->
+                                    "Check its cable and circuit, or replace it. If it is missing on purpose, add it to belay.bmc.ignore, and restart the node process.";
+                            case FAN ->
+                                    "Replace the fan. If it is missing on purpose, add it to belay.bmc.ignore, and restart the node process.";
+                            case BOND ->
+                                    "Check the member's cable, switch port and NIC. If you removed it on purpose, restart the node process.";
+                            case PRESSURE ->
+                                    "Migrate VMs to another server with belay vm move, or add capacity.";
+                        });
     }
 
     private void checkOtherProblems() {

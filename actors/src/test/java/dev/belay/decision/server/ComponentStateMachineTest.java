@@ -64,6 +64,22 @@ class ComponentStateMachineTest {
     }
 
     @Test
+    void oldFaultIsShownOnlyWhileItLasts() {
+        var failed = component(Kind.DISK, Health.FAILED);
+        submitReadings(Kind.DISK, Health.FAILED, 1);
+        submitReadings(Kind.DISK, Health.HEALTHY, 1);
+        assertThat(stateMachine.reportedComponents()).containsExactly(failed);
+
+        for (var relapse : List.of(Health.DEGRADED, Health.FAILED)) {
+            submitReadings(Kind.DISK, Health.HEALTHY, RECOVERY_POLLS / 4);
+            assertThat(stateMachine.reportedComponents()).containsExactly(failed.onProbation());
+
+            submitReadings(Kind.DISK, relapse, 1);
+            assertThat(stateMachine.reportedComponents()).containsExactly(failed);
+        }
+    }
+
+    @Test
     void reportsUplinkFailureImmediately() {
         submitReadings(Kind.UPLINK, Health.HEALTHY, 5);
         submitReadings(Kind.UPLINK, Health.FAILED, 1);
