@@ -27,13 +27,18 @@ export function sidebar(answers, { page, connection, logout }) {
         <a href="#/${path}" aria-current=${path.split('/')[0] === (PARENTS[page] ?? page) ? 'page' : nothing}>${label}</a>`)}</nav>
       ${me && mayOrder(me) ? html`<a class="button" href="#/new">Create VM</a>` : nothing}
       ${search(overview)}
-      <ul class="node-states" aria-label="Node states">${overview.nodes.map(nodeState)}</ul>` : nothing}
+      <ul class="node-states" aria-label="Node states">${overview.nodes.map((node) => nodeState(node, overview))}</ul>` : nothing}
     ${me?.end ? html`<button class="plain" @click=${logout}>Log out ${me.name === 'token-file' ? nothing : me.name}</button>` : nothing}
   </header>`;
 }
 
-const nodeState = (/** @type {NodeLine} */ node) => html`<li class=${isLost(node) ? 'bad' : node.state === 'up' ? 'good' : 'warn'}>
-  <span class="sign" role="img" aria-label=${node.state}>${isLost(node) ? '✕' : node.state === 'up' ? '✓' : '!'}</span> ${node.name}</li>`;
+function nodeState(/** @type {NodeLine} */ node, /** @type {Overview} */ { status }) {
+  const hasFault = status.concerns.some(({ id }) => id.startsWith(`component/${node.name}/`));
+  const isWell = node.state === 'up' && !hasFault;
+  const label = hasFault ? `${node.state}, with a faulty component` : node.state;
+  return html`<li class=${isLost(node) ? 'bad' : isWell ? 'good' : 'warn'}>
+    <span class="sign" role="img" aria-label=${label}>${isLost(node) ? '✕' : isWell ? '✓' : '!'}</span> ${node.name}</li>`;
+}
 
 function seek(/** @type {string} */ text) {
   sought = text;

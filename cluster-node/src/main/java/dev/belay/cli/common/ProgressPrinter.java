@@ -8,10 +8,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Prints the progress of a long-running operation without flooding the terminal. An update is
- * printed if the percentage or the reason for waiting has changed. A change in the byte count alone
- * is printed at most every ten seconds.
+ * printed for each tenth of the work, and if the reason for waiting has changed. Smaller steps are
+ * printed at most once a second, and a change in the byte count alone at most every ten seconds.
  */
 final class ProgressPrinter {
+    private static final Duration PERCENT_PRINT_INTERVAL = Duration.ofSeconds(1);
     private static final Duration BYTE_COUNT_PRINT_INTERVAL = Duration.ofSeconds(10);
 
     private final Consumer<String> out;
@@ -24,7 +25,9 @@ final class ProgressPrinter {
 
     void print(ProgressLine update) {
         if (lastPrinted == null
-                || update.percent() != lastPrinted.percent()
+                || update.percent() / 10 != lastPrinted.percent() / 10
+                || (update.percent() != lastPrinted.percent()
+                        && lastPrintedAt.isOlderThan(PERCENT_PRINT_INTERVAL))
                 || !update.waitingFor().equals(lastPrinted.waitingFor())
                 || (!update.bytes().equals(lastPrinted.bytes())
                         && lastPrintedAt.isOlderThan(BYTE_COUNT_PRINT_INTERVAL))) {

@@ -71,7 +71,7 @@ record DiskChanges(ChangeMap map, ChangePoint point, Optional<SyncPoint> syncPoi
                         .findFirst()
                         .orElseThrow(() ->
                                 new IOException(
-                                        "its change map does not reach back to the previous backup, as after a revert, a resize or a move to another server"));
+                                        "its change map does not reach back to the previous backup, as after a revert or a resize, or if that backup was read on another server"));
         return since(baseline.point()).union(baseline.otherChunks());
     }
 

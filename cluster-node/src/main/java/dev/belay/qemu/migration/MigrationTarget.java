@@ -68,7 +68,7 @@ public final class MigrationTarget {
     public List<Timing> resumeGuest(Await.Step unblockNetworkOutput) throws IOException {
         var timer = new LapTimer();
         takeOverGuest();
-        timer.lap("opened the shared disks");
+        timer.lap("took over the disks and NICs");
         unblockNetworkOutput.run();
         if (replica.spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromTarget();

@@ -226,10 +226,13 @@ public final class VmExplanation {
         }
         return view.worstUnhealthyComponent(s.replicaId().server(), s.spec())
                 .map(component ->
-                        " On the VM's server, %s. %s"
+                        " On the VM's server, %s.%s"
                                 .formatted(
                                         ServerExplanation.unhealthyReason(component),
-                                        describeEvacuationPlan(s, view)))
+                                        // The state's own description has the plan for such a VM.
+                                        s.vm().diskLender().isPresent()
+                                                ? ""
+                                                : " " + describeEvacuationPlan(s, view)))
                 .orElse("");
     }
 

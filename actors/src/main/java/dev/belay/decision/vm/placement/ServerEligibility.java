@@ -168,7 +168,11 @@ public final class ServerEligibility {
                         ReplicaIds.isHostedBy(replicaId, server.name(), server.incarnation()))
                 .findFirst()
                 .map(_ ->
-                        "the VM's previous instance is still stopping. If this persists, run belay doctor on that server");
+                        // A process cannot exit while it waits for a hung disk.
+                        server.worstUnhealthyComponent(Component.Kind.DISK)
+                                .map(ServerExplanation::unhealthyReason)
+                                .orElse(
+                                        "the VM's previous instance is still stopping. If this persists, run belay doctor on that server"));
     }
 
     static Optional<RefusalReason> ineligibilityReason(
