@@ -242,7 +242,7 @@ record ClusterDriver(Lab lab) {
     void awaitField(String vmName, String field, String pattern) {
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(vm(vmName).path(field).asString("null"))
+                        assertThat(vm(vmName).required(field).asString("null"))
                                 .as(vmName)
                                 .containsPattern(pattern));
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -102,13 +103,23 @@ final class JsonNames {
                         .findProperties()
                         .stream()
                         .filter(BeanPropertyDefinition::hasConstructorParameter)
-                        .map(property ->
-                                property.getName()
-                                        + "@"
-                                        + property.getConstructorParameter().getIndex())
+                        .sorted(
+                                Comparator.comparingInt(
+                                        property -> property.getConstructorParameter().getIndex()))
+                        .map(property -> describeParameter(rawClass, property))
                         .toList();
         return writtenProperties
                 + (readProperties.equals(writtenProperties) ? "" : " reads " + readProperties);
+    }
+
+    private static String describeParameter(Class<?> type, BeanPropertyDefinition property) {
+        int index = property.getConstructorParameter().getIndex();
+        // An unwrapped component has no name in JSON, so Jackson makes one up.
+        return (property.getName().startsWith("@JsonUnwrapped")
+                        ? type.getRecordComponents()[index].getName()
+                        : property.getName())
+                + "@"
+                + index;
     }
 
     /**

@@ -84,7 +84,7 @@ public final class OffsiteCatalog {
                                                                 .anyMatch(copy ->
                                                                         copy.vm().equals(text))))
                         .ifPresent(matches::add));
-        return matches;
+        return List.copyOf(matches);
     }
 
     /**

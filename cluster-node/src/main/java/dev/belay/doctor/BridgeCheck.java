@@ -109,7 +109,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
                                     SUBJECT + " " + bridgeNames,
                                     "No NIC is attached. Use this bridge only for VMs that clients do not need to reach."));
         }
-        return findings;
+        return List.copyOf(findings);
     }
 
     private static Finding evaluateBridge(BridgeView view, Link bridge, Duration forwardingDelay) {

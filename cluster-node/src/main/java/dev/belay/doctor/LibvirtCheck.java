@@ -61,7 +61,7 @@ record LibvirtCheck(String server) implements Check {
                                             claim.vmName() + " was edited in libvirt.",
                                             warning)));
         }
-        return findings;
+        return List.copyOf(findings);
     }
 
     @Override

@@ -70,7 +70,9 @@ public final class DocumentParser {
                 Optional.ofNullable(e.getOriginalMessage())
                         .flatMap(message -> message.lines().findFirst())
                         .map(firstLine ->
-                                firstLine.replaceAll(": enable `.*| \\([^(]*\\[Source: .*", ""))
+                                firstLine
+                                        .replaceAll(": enable `.*| \\([^(]*\\[Source: .*", "")
+                                        .replace("Object property", "field"))
                         .orElse("syntax error");
         var location = e.getLocation();
         return FieldReader.toDisplayText(summary, 200)

@@ -110,7 +110,7 @@ final class SlowPeerDetection {
                                         old.kind(), old.name(), Component.Health.HEALTHY, ""));
                     }
                 }
-                return result;
+                return List.copyOf(result);
             }
         };
     }

@@ -194,7 +194,7 @@ final class QemuInstallations implements QemuBuilds {
                                 .isPresent())
                 .sorted(Comparator.comparing(QemuInstallations::buildTime).reversed())
                 .forEach(directory -> builds.add(buildName(directory)));
-        return builds;
+        return List.copyOf(builds);
     }
 
     @Override

@@ -181,7 +181,7 @@ public record CloudInitSection(CloudInit cloudInit, CloudNetwork network) {
                         warnings.add(
                                 "cloudInit.gateway: %s is outside %s, so the guest may have no default route."
                                         .formatted(router, cidr)));
-        return warnings;
+        return List.copyOf(warnings);
     }
 
     private static int toInt(String ipv4) {

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -111,7 +112,7 @@ class RealRingTest {
             var files =
                     ReplicaFiles.of(
                             lab.b.settings.runDir(), lab.spec().name(), lab.replicaId(2).epoch());
-            var daemonQmp = lab.b.hypervisor().storageQmp(lab.replicaId(2));
+            var daemonQmp = Objects.requireNonNull(lab.b.hypervisor().storageQmp(lab.replicaId(2)));
             var socket = new RingExports(lab.b.settings, files, daemonQmp).add(1, "ownr1.e1");
             Files.writeString(files.ringMarker(), "");
             var daemon = lab.replicaProcess(lab.b, 2, Role.STORAGE);

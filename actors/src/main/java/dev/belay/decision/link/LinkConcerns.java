@@ -39,7 +39,7 @@ public final class LinkConcerns {
                 .collect(Collectors.groupingBy(LinkPath::link, TreeMap::new, Collectors.toList()))
                 .forEach((link, paths) -> concerns.add(faultyLink(link, paths, probePort)));
         singleLinkNotice(survey).ifPresent(concerns::add);
-        return concerns;
+        return List.copyOf(concerns);
     }
 
     private static Concern faultyLink(String link, List<LinkPath> paths, int probePort) {

@@ -170,6 +170,6 @@ final class ServerDamping {
         if (state instanceof Live live) {
             actions.add(new ServerAction.ScheduleCoolDown(live.server().incarnation()));
         }
-        return actions;
+        return List.copyOf(actions);
     }
 }

@@ -154,7 +154,7 @@ final class DefinitionFiles {
     }
 
     private void readObject(JsonNode object, Path file, DocumentLines lines, String pointer) {
-        var kindText = object.path("kind").asString("vm");
+        var kindText = object.hasNonNull("kind") ? object.path("kind").asString("") : "vm";
         var kind =
                 Stream.of(Definition.Kind.values())
                         .filter(each -> each.id.equalsIgnoreCase(kindText))

@@ -201,7 +201,8 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .formatted(name, backup.path()));
         session.reportWarnings(response.body());
         if (noStart
-                && spec.path("disks").findValuesAsString("image").stream()
+                && spec.path("disks").findValues("image").stream()
+                        .map(image -> image.asString(""))
                         .anyMatch(image -> image.startsWith("/"))) {
             session.err()
                     .println(
@@ -443,7 +444,8 @@ final class VmRestoreCommand extends VmSubcommand {
                                     .toLowerCase(Locale.ROOT);
                     boolean mayBeBoundToMac =
                             !spec.at("/cloudInit/refreshNetwork").asBoolean(false)
-                                    || spec.path("nics").findValuesAsString("mac").stream()
+                                    || spec.path("nics").findValues("mac").stream()
+                                            .flatMap(mac -> mac.stringValueOpt().stream())
                                             .anyMatch(networkConfig::contains);
                     if (!keepsIdentity && spec.hasNonNull("cloudInit") && mayBeBoundToMac) {
                         session.err()

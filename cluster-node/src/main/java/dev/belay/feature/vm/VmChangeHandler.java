@@ -255,7 +255,7 @@ record VmChangeHandler(VmCreationHandler creationHandler, Optional<Admission> ad
             warnings.add(
                     "While devices are added, the VM keeps running, but is not protected until its second server has caught up.");
         }
-        return warnings;
+        return List.copyOf(warnings);
     }
 
     private Optional<String> restartWarning(Present state, VmSpec spec) {

@@ -220,7 +220,7 @@ final class VmExport {
             }
             chunks.add(chunk);
         }
-        return chunks;
+        return List.copyOf(chunks);
     }
 
     /**
@@ -285,7 +285,7 @@ final class VmExport {
                 }
             }
         }
-        return checksums;
+        return List.copyOf(checksums);
     }
 
     /**
@@ -310,6 +310,6 @@ final class VmExport {
                 findFile(candidate).ifPresent(manifests::add);
             }
         }
-        return manifests;
+        return List.copyOf(manifests);
     }
 }

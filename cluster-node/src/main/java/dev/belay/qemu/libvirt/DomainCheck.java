@@ -59,7 +59,7 @@ public final class DomainCheck {
                         problems.add(
                                 "This server lacks %s. Install or copy it, or eject it if it is an ISO."
                                         .formatted(file)));
-        return problems;
+        return List.copyOf(problems);
     }
 
     /**

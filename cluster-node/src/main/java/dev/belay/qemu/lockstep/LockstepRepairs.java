@@ -119,6 +119,6 @@ public record LockstepRepairs(QemuSettings settings) {
             CompletableFuture.delayedExecutor(RETRY_INTERVAL.toSeconds(), TimeUnit.SECONDS)
                     .execute(() -> RESULTS.remove(fingerprint));
         }
-        return proven;
+        return Set.copyOf(proven);
     }
 }

@@ -68,7 +68,7 @@ public record RelayProcess(RelayFiles files) {
             Collections.addAll(command, "--software", path.toRealPath().toString());
         }
         command.add("--");
-        return command;
+        return List.copyOf(command);
     }
 
     private void grantAccess(RelayOptions options) throws IOException {

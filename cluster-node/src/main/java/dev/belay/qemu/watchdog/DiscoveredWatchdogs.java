@@ -10,6 +10,7 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.ObjectReadContext;
 import tools.jackson.core.json.JsonFactory;
 
 /**
@@ -43,7 +44,7 @@ public final class DiscoveredWatchdogs {
     public static Optional<DiscoveredWatchdogs> of(ReplicaFiles files) {
         var incarnation = Incarnation.NONE;
         boolean isRunning = false;
-        try (var parser = JSON.createParser(files.manifest().toFile())) {
+        try (var parser = JSON.createParser(ObjectReadContext.empty(), files.manifest())) {
             while (parser.nextValue() != null) {
                 switch (parser.streamReadContext().pathAsPointer().toString()) {
                     case "/right/incarnation/value" ->

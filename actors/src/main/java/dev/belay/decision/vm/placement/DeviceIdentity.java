@@ -162,7 +162,7 @@ public final class DeviceIdentity {
                 name -> BootOrder.isCdrom(current, name) && !BootOrder.isAttached(requested, name));
         var firstListedDisk = Slots.disks(requested).map(Device::id).findFirst();
         if (firstListedDisk.isEmpty() || requested.kernelBoot().isPresent()) {
-            return order;
+            return List.copyOf(order);
         }
         var previousBootDisk =
                 BootOrder.bootDiskName(current)
@@ -181,7 +181,7 @@ public final class DeviceIdentity {
                         ? firstListedDisk.get()
                         : previousBootDisk;
         if (order.isEmpty() && bootDisk.equals(firstListedDisk.get())) {
-            return order;
+            return List.copyOf(order);
         }
         order.replaceAll(name -> name.equals(previousBootDisk) ? bootDisk : name);
         if (order.stream().allMatch(name -> BootOrder.isCdrom(requested, name))) {
