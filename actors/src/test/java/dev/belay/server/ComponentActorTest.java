@@ -117,8 +117,10 @@ class ComponentActorTest {
                     return HEALTHY_READING;
                 });
         assertThat(nextReport()).isEqualTo(HEALTHY_READING);
-        assertThat(nextReport()).extracting(Component::health).containsExactly(Health.FAILED);
+        var failure = nextReport();
+        assertThat(failure).extracting(Component::health).containsExactly(Health.FAILED);
         unblockPoll.countDown();
+        assertThat(nextReport()).containsExactly(failure.getFirst().onProbation());
         assertThat(nextReport()).isEqualTo(HEALTHY_READING);
     }
 

@@ -15,6 +15,7 @@ import org.xml.sax.InputSource;
 import org.xml.sax.SAXException;
 import org.xml.sax.SAXParseException;
 import org.xml.sax.helpers.DefaultHandler;
+import java.util.Collections;
 
 /**
  * Parses untrusted XML. Namespace prefixes are removed from all names, because hypervisors use
@@ -118,7 +119,7 @@ final class UntrustedXmlParser {
                     attributes.putIfAbsent(stripPrefix(saxAttributes.getQName(i)), value);
                 }
             }
-            return attributes;
+            return Collections.unmodifiableMap(attributes);
         }
 
         @Override
