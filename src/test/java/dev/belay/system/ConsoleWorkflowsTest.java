@@ -3,6 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.lab.ComponentFault;
 import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
 import java.io.IOException;
@@ -61,6 +62,17 @@ class ConsoleWorkflowsTest {
                     .forEach(vm -> cluster.deleteVm(vm.path("name").asString()));
             assertThat(browser.drainScriptErrors()).isEmpty();
         }
+    }
+
+    @Test
+    void sidebarMarksServerWhoseDiskHasFailed() {
+        LAB.lab().injectFault("bravo", ComponentFault.DISK_ERROR);
+        try {
+            browser.awaitText(".node-states .warn", "bravo");
+        } finally {
+            cluster.repair("bravo");
+        }
+        browser.awaitTrue("!document.querySelector('.node-states :is(.warn, .bad)')");
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.belay.importer;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
@@ -15,7 +16,6 @@ import org.xml.sax.InputSource;
 import org.xml.sax.SAXException;
 import org.xml.sax.SAXParseException;
 import org.xml.sax.helpers.DefaultHandler;
-import java.util.Collections;
 
 /**
  * Parses untrusted XML. Namespace prefixes are removed from all names, because hypervisors use

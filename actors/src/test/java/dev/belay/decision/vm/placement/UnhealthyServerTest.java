@@ -170,6 +170,47 @@ class UnhealthyServerTest {
                 .doesNotContain("maintenance");
     }
 
+    private static final ServerView ALPHA_WITH_HUNG_DISK =
+            withComponents(
+                    upServer(ALPHA, INCARNATION_2, 8192),
+                    new Component(Kind.DISK, "/srv", Health.FAILED, "not responding"));
+
+    @Test
+    void namesHungDiskInsteadOfTheInstanceThatWaitsForIt() {
+        var vm =
+                Samples.vmWithMirroredDisk()
+                        .withUpToDateDisksOn(BETA)
+                        .withTerminatingReplica(ALPHA_REPLICA);
+
+        assertThat(
+                        ServerEligibility.findRefusal(
+                                        vm, MEMORY_MIB, ALPHA_WITH_HUNG_DISK, List.of())
+                                .orElseThrow()
+                                .toString())
+                .contains("the disk holding /srv has failed");
+    }
+
+    @Test
+    void vmOnItsMirrorsDisksIsNotSaidToStay() {
+        var view = context(ALPHA_WITH_HUNG_DISK, HEALTHY_BETA);
+        var mirrored =
+                new Running(
+                        Samples.vmWithMirroredDisk()
+                                .withGrantedEpoch(EPOCH_8)
+                                .withMirror(BETA_REPLICA),
+                        ALPHA_REPLICA);
+        var borrowing =
+                applyEvents(
+                        mirrored,
+                        List.of(
+                                new VmEvent.LocalDisksOutdated(
+                                        NOW, ALPHA_REPLICA, BETA_REPLICA, "EIO")));
+
+        assertThat(VmExplanation.of(borrowing, view.view()))
+                .contains("will be live-migrated there", "/srv has failed")
+                .doesNotContain("stays");
+    }
+
     @Test
     void doesNotMigrateWhenOtherServersAreEquallyUnhealthy() {
         var context = context(UNHEALTHY_ALPHA, withComponents(HEALTHY_BETA, FAILED_MEMORY));
