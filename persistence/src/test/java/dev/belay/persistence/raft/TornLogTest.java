@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import org.apache.ratis.protocol.exceptions.ChecksumException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,6 +61,29 @@ class TornLogTest {
 
             awaitResult(voters.journal("a").append(appendCommand("vm|a", 2, "x")));
             awaitOffsetOnVoterC(voters, 2);
+        }
+    }
+
+    /** Ratis would not write it again, and the next snapshot could purge it from the log. */
+    @Test
+    void configurationFromBeforeTheSnapshotIsRestored() throws Exception {
+        try (var voters =
+                TestVoters.start(directory, 3, settings -> settings.withSnapshotThreshold(4))) {
+            for (int i = 1; i <= 10; i++) {
+                awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "x")));
+            }
+            awaitOffsetOnVoterC(voters, 10);
+            await().atMost(TestVoters.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> Files.exists(findFile(voters.directory("c"), "snapshot.")));
+            List.of("c", "b", "a").forEach(voters::stopVoter);
+            var file = findFile(voters.directory("c"), "raft-meta.conf");
+            var configuration = Files.readAllBytes(file);
+            Files.writeString(file, "");
+
+            voters.startVoter("c");
+
+            assertThat(file).hasBinaryContent(configuration);
         }
     }
 

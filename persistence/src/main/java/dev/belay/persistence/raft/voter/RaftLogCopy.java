@@ -16,15 +16,11 @@ import dev.belay.persistence.raft.store.StoreDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 import java.util.UUID;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
-import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.apache.ratis.util.MD5FileUtil;
 
 /**
@@ -69,7 +65,7 @@ public final class RaftLogCopy implements AutoCloseable {
         var copy =
                 new RaftLogCopy(
                         workDirectory,
-                        new StoreDirectory(workDirectory).open(latestSnapshot(source)));
+                        new StoreDirectory(workDirectory).open(source.latestSnapshot()));
         try {
             if (source.hasLog()) {
                 copy.replay(source.logDirectory());
@@ -84,27 +80,10 @@ public final class RaftLogCopy implements AutoCloseable {
         }
     }
 
-    private static Optional<SingleFileSnapshotInfo> latestSnapshot(VoterDirectory source)
-            throws IOException {
-        if (!Files.exists(source.snapshotDirectory())) {
-            return Optional.empty();
-        }
-        try (var files = Files.list(source.snapshotDirectory())) {
-            return files.filter(file ->
-                            SimpleStateMachineStorage.SNAPSHOT_REGEX
-                                    .matcher(file.toFile().getName())
-                                    .matches())
-                    .map(file ->
-                            new SingleFileSnapshotInfo(
-                                    new FileInfo(file, null),
-                                    SimpleStateMachineStorage.getTermIndexFromSnapshotFile(
-                                            file.toFile())))
-                    .max(Comparator.comparingLong(SingleFileSnapshotInfo::getIndex));
-        }
-    }
-
     private void replay(Path logDirectory) throws IOException {
         var files = new RaftLogFiles(logDirectory);
+        // Unknown voters must not keep the operator from recovering.
+        hasOtherVoters = files.isConfigurationDamaged();
         files.storedConfiguration().ifPresent(this::readVoters);
         files.forEachEntry(this::replayEntry);
     }

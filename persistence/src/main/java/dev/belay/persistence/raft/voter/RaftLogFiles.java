@@ -1,12 +1,13 @@
 package dev.belay.persistence.raft.voter;
 
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
@@ -33,21 +34,34 @@ record RaftLogFiles(Path directory) {
         }
     }
 
+    boolean isConfigurationDamaged() throws IOException {
+        return Files.exists(configurationFile()) && storedConfiguration().isEmpty();
+    }
+
     /**
-     * Removes a damaged configuration file, with which Ratis would not start. A full disk leaves an
-     * empty one. Throws unless the log has the configuration too, because this voter would
-     * otherwise fall back to the cluster's first voters.
+     * Restores a damaged configuration file from the log. A full disk leaves an empty one, with
+     * which Ratis would not start. Throws if the log has no configuration, because this voter would
+     * fall back to the cluster's first voters.
      */
-    void removeDamagedConfiguration() throws IOException {
-        if (Files.notExists(configurationFile()) || storedConfiguration().isPresent()) {
-            return;
+    void repairConfiguration(long snapshotIndex) throws IOException {
+        var entries = new TreeMap<Long, LogEntryProto>();
+        forEachEntry(entry -> {
+            if (entry.hasConfigurationEntry()) {
+                entries.put(entry.getIndex(), entry);
+            }
+        });
+        if (entries.isEmpty()) {
+            throw new IOException(
+                    configurationFile()
+                            + " is damaged. If this is the only voter, keep its directory, and run 'belay cluster recover' instead of the following");
         }
-        var isInLog = new AtomicBoolean();
-        forEachEntry(entry -> isInLog.compareAndSet(false, entry.hasConfigurationEntry()));
-        if (!isInLog.get()) {
-            throw new IOException(configurationFile() + " is damaged");
+        // Later entries may be uncommitted. Ratis stores them when it applies them.
+        var applied = entries.floorEntry(snapshotIndex);
+        if (applied == null) {
+            Files.delete(configurationFile());
+        } else {
+            DurableFile.write(configurationFile(), applied.getValue().toByteArray());
         }
-        Files.delete(configurationFile());
     }
 
     void forEachEntry(Consumer<LogEntryProto> consumer) throws IOException {

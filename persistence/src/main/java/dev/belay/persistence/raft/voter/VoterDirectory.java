@@ -9,7 +9,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.Comparator;
+import java.util.Optional;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -69,6 +74,24 @@ final class VoterDirectory {
 
     SpareSnapshot spareSnapshot() {
         return new SpareSnapshot(snapshotDirectory(), DamageNotice.in(directory));
+    }
+
+    Optional<SingleFileSnapshotInfo> latestSnapshot() throws IOException {
+        if (!Files.exists(snapshotDirectory())) {
+            return Optional.empty();
+        }
+        try (var files = Files.list(snapshotDirectory())) {
+            return files.filter(file ->
+                            SimpleStateMachineStorage.SNAPSHOT_REGEX
+                                    .matcher(file.toFile().getName())
+                                    .matches())
+                    .map(file ->
+                            new SingleFileSnapshotInfo(
+                                    new FileInfo(file, null),
+                                    SimpleStateMachineStorage.getTermIndexFromSnapshotFile(
+                                            file.toFile())))
+                    .max(Comparator.comparingLong(SingleFileSnapshotInfo::getIndex));
+        }
     }
 
     Path receivedSnapshotDirectory() {

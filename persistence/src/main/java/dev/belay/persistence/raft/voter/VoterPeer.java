@@ -19,6 +19,7 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.apache.ratis.util.ExitUtils;
 import org.jspecify.annotations.Nullable;
 
@@ -150,7 +151,14 @@ public final class VoterPeer implements AutoCloseable {
     private void prepareLogFiles() throws IOException {
         try {
             RaftFileSync.syncOpenSegments(directory.logDirectory());
-            new RaftLogFiles(directory.logDirectory()).removeDamagedConfiguration();
+            var files = new RaftLogFiles(directory.logDirectory());
+            if (files.isConfigurationDamaged()) {
+                files.repairConfiguration(
+                        directory
+                                .latestSnapshot()
+                                .map(SingleFileSnapshotInfo::getIndex)
+                                .orElse(-1L));
+            }
         } catch (IOException e) {
             if (diskSpace.diskFullMessage(e).isPresent()) {
                 throw e;
