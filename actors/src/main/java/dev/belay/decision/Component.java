@@ -11,6 +11,9 @@ import dev.belay.model.WireName;
  *     low disk space
  */
 public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {
+    private static final String PROBATION =
+            "it works again, and counts as healthy after a waiting time. The fault was: ";
+
     public enum Kind {
         /** The storage that holds the VMs' files. */
         DISK,
@@ -68,8 +71,17 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
 
     /** Returns this faulty component as it is shown once it works again, but is not trusted yet. */
     public Component onProbation() {
-        return new Component(
-                kind, name, health, "it works again, and counts as healthy after a waiting time");
+        return isOnProbation() ? this : new Component(kind, name, health, PROBATION + reason);
+    }
+
+    public Component offProbation() {
+        return isOnProbation()
+                ? new Component(kind, name, health, reason.substring(PROBATION.length()))
+                : this;
+    }
+
+    public boolean isOnProbation() {
+        return reason.startsWith(PROBATION);
     }
 
     /** Returns whether VMs that use this component should run on another server. */

@@ -118,7 +118,7 @@ final class DiskCheck implements Check {
                                 "-c",
                                 PROBE_SCRIPT,
                                 nearestExistingDirectory(directory).toString()));
-        if (probe.status() < 0) {
+        if (probe.status() < 0 && probe.output().contains("timed out")) {
             return hungFinding(SUBJECT + " " + directory, directory.toString());
         }
         return probe.output().contains("Input/output error")

@@ -28,6 +28,8 @@ public record ComponentStateMachine(
 
     static final int MAX_RECOVERY_DOUBLINGS = 5;
 
+    private static final int MIN_POLLS_BEFORE_PROBATION = 3;
+
     /** Tolerates a sensor that is occasionally late. */
     static final int MISSED_POLLS_THRESHOLD = 4;
 
@@ -47,20 +49,22 @@ public record ComponentStateMachine(
      *
      * @param worsePolls consecutive polls that were worse than the reported health
      * @param goodPolls consecutive polls that were healthy or better than the reported health
+     * @param probations how often the present fault has seemed to be over
      */
-    record TrackedComponent(Component reported, int worsePolls, int goodPolls, int recentFailures) {
+    record TrackedComponent(
+            Component reported, int worsePolls, int goodPolls, int recentFailures, int probations) {
         static TrackedComponent initial(Component reading) {
-            return new TrackedComponent(reading, 0, 0, reading.isUnhealthy() ? 1 : 0);
+            return new TrackedComponent(reading, 0, 0, reading.isUnhealthy() ? 1 : 0, 0);
         }
 
         TrackedComponent afterReading(Component reading, long maxRecoveryPolls) {
             if (reading.health() == Health.UNKNOWN && reported.isUnhealthy()) {
-                return this;
+                return with(reported.offProbation(), worsePolls, goodPolls);
             }
             int severityChange = reading.health().compareTo(reported.health());
             if (severityChange > 0) {
                 return worsePolls + 1 < requiredWorsePolls(reading)
-                        ? new TrackedComponent(reported, worsePolls + 1, 0, recentFailures)
+                        ? with(reported.offProbation(), worsePolls + 1, 0)
                         : withReported(reading);
             }
             if (severityChange < 0) {
@@ -68,11 +72,9 @@ public record ComponentStateMachine(
                         ? afterBetterPoll(reading, maxRecoveryPolls)
                         : withReported(reading);
             }
-            if (reading.health() != Health.HEALTHY
-                    && (reading.kind().describesRedundancy()
-                            || reported.equals(reported.onProbation()))) {
-                // The reason tells, for example, that a rebuild has begun or the fault is back.
-                return new TrackedComponent(reading, 0, 0, recentFailures);
+            if (reading.health() != Health.HEALTHY && reading.kind().describesRedundancy()) {
+                // The reason tells, for example, that a rebuild has begun.
+                return with(reading, 0, 0);
             }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:
             // its new reading is reported, because a low-space warning may have appeared or
@@ -80,30 +82,38 @@ public record ComponentStateMachine(
             var nextReported = reading.kind() == Kind.DISK ? reading : reported;
             return reported.health() == Health.HEALTHY
                     ? afterHealthyPoll(nextReported)
-                    : new TrackedComponent(reported, 0, 0, recentFailures);
+                    : with(reported.offProbation(), 0, 0);
         }
 
-        /** The reason changes only after part of the wait, so that flapping causes few reports. */
+        /**
+         * Probation begins after an eighth of the wait, and twice as late after each relapse. A
+         * flapping component thus causes few reports.
+         */
         private TrackedComponent afterBetterPoll(Component reading, long maxRecoveryPolls) {
-            boolean worksAgain =
-                    reading.health() == Health.HEALTHY
-                            && goodPolls >= requiredGoodPolls(maxRecoveryPolls) / 8;
-            var next = worksAgain ? reported.onProbation() : reported;
-            if (reading.isUnhealthy() && reported.equals(reported.onProbation())) {
-                next =
-                        new Component(
-                                reported.kind(),
-                                reported.name(),
-                                reported.health(),
-                                reading.reason());
+            if (reading.health() != Health.HEALTHY) {
+                return with(reported.offProbation(), 0, goodPolls + 1);
             }
-            return new TrackedComponent(next, 0, goodPolls + 1, recentFailures);
+            long threshold =
+                    Math.max(MIN_POLLS_BEFORE_PROBATION, requiredGoodPolls(maxRecoveryPolls) / 8)
+                            << probations;
+            return reported.isOnProbation() || goodPolls < threshold
+                    ? with(reported, 0, goodPolls + 1)
+                    : new TrackedComponent(
+                            reported.onProbation(),
+                            0,
+                            goodPolls + 1,
+                            recentFailures,
+                            probations + 1);
+        }
+
+        private TrackedComponent with(Component component, int worse, int good) {
+            return new TrackedComponent(component, worse, good, recentFailures, probations);
         }
 
         private TrackedComponent withReported(Component reading) {
             boolean becameUnhealthy = reading.isUnhealthy() && !reported.isUnhealthy();
             return new TrackedComponent(
-                    reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
+                    reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures, 0);
         }
 
         /**
@@ -112,15 +122,15 @@ public record ComponentStateMachine(
          */
         private TrackedComponent afterHealthyPoll(Component nextReported) {
             return goodPolls + 1 < RECOVERY_POLLS << MAX_RECOVERY_DOUBLINGS
-                    ? new TrackedComponent(nextReported, 0, goodPolls + 1, recentFailures)
-                    : new TrackedComponent(nextReported, 0, 0, 0);
+                    ? with(nextReported, 0, goodPolls + 1)
+                    : new TrackedComponent(nextReported, 0, 0, 0, 0);
         }
 
         /** Handles a poll that no longer lists the component. Returns empty to stop tracking it. */
         Optional<TrackedComponent> afterAbsence(long maxRecoveryPolls) {
             return !reported.isUnhealthy() || goodPolls + 1 >= requiredGoodPolls(maxRecoveryPolls)
                     ? Optional.empty()
-                    : Optional.of(new TrackedComponent(reported, 0, goodPolls + 1, recentFailures));
+                    : Optional.of(with(reported, 0, goodPolls + 1));
         }
 
         private long requiredGoodPolls(long maxRecoveryPolls) {

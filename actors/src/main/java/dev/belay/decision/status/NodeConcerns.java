@@ -213,7 +213,7 @@ final class NodeConcerns {
                                         : "Server %s has an unhealthy component")
                         .formatted(node.name()),
                 ServerExplanation.asSentence(ServerExplanation.unhealthyReason(component)),
-                component.equals(component.onProbation())
+                component.isOnProbation()
                         ? "Wait. The waiting time is longer if the fault has recurred."
                         : switch (component.kind()) {
                             case DISK ->

@@ -7,6 +7,8 @@ import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests how sensor readings change the reported health of a hardware component. */
 class ComponentStateMachineTest {
@@ -63,20 +65,30 @@ class ComponentStateMachineTest {
                 .containsExactly(component(Kind.FAN, Health.DEGRADED));
     }
 
-    @Test
-    void oldFaultIsShownOnlyWhileItLasts() {
+    @ParameterizedTest
+    @EnumSource(names = {"DEGRADED", "FAILED", "UNKNOWN"})
+    void componentIsSaidToWorkAgainOnlyWhileItDoes(Health relapse) {
         var failed = component(Kind.DISK, Health.FAILED);
         submitReadings(Kind.DISK, Health.FAILED, 1);
         submitReadings(Kind.DISK, Health.HEALTHY, 1);
         assertThat(stateMachine.reportedComponents()).containsExactly(failed);
 
-        for (var relapse : List.of(Health.DEGRADED, Health.FAILED)) {
-            submitReadings(Kind.DISK, Health.HEALTHY, RECOVERY_POLLS / 4);
-            assertThat(stateMachine.reportedComponents()).containsExactly(failed.onProbation());
+        submitReadings(Kind.DISK, Health.HEALTHY, RECOVERY_POLLS / 4);
+        assertThat(stateMachine.reportedComponents()).containsExactly(failed.onProbation());
 
-            submitReadings(Kind.DISK, relapse, 1);
-            assertThat(stateMachine.reportedComponents()).containsExactly(failed);
+        submitReadings(Kind.DISK, relapse, 1);
+        assertThat(stateMachine.reportedComponents()).containsExactly(failed);
+    }
+
+    @Test
+    void flappingComponentSoonStopsChangingItsReport() {
+        for (int flap = 0; flap < 3; flap++) {
+            submitReadings(Kind.DISK, Health.FAILED, 1);
+            submitReadings(Kind.DISK, Health.HEALTHY, 10);
         }
+
+        assertThat(stateMachine.reportedComponents())
+                .containsExactly(component(Kind.DISK, Health.FAILED));
     }
 
     @Test

@@ -168,11 +168,14 @@ public final class ServerEligibility {
                         ReplicaIds.isHostedBy(replicaId, server.name(), server.incarnation()))
                 .findFirst()
                 .map(_ ->
-                        // A process cannot exit while it waits for a hung disk.
-                        server.worstUnhealthyComponent(Component.Kind.DISK)
-                                .map(ServerExplanation::unhealthyReason)
-                                .orElse(
-                                        "the VM's previous instance is still stopping. If this persists, run belay doctor on that server"));
+                        "the VM's previous instance is still stopping"
+                                // A process cannot exit while it waits for a hung disk.
+                                + server.worstUnhealthyComponent(Component.Kind.DISK)
+                                        .filter(disk -> !disk.isOnProbation())
+                                        .map(disk ->
+                                                ", and " + ServerExplanation.unhealthyReason(disk))
+                                        .orElse("")
+                                + ". If this persists, run belay doctor on that server");
     }
 
     static Optional<RefusalReason> ineligibilityReason(

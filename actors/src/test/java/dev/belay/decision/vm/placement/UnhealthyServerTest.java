@@ -176,7 +176,7 @@ class UnhealthyServerTest {
                     new Component(Kind.DISK, "/srv", Health.FAILED, "not responding"));
 
     @Test
-    void namesHungDiskInsteadOfTheInstanceThatWaitsForIt() {
+    void namesHungDiskForWhichPreviousInstanceWaits() {
         var vm =
                 Samples.vmWithMirroredDisk()
                         .withUpToDateDisksOn(BETA)
