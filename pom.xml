@@ -524,7 +524,7 @@
               <rules>
                 <requireMavenVersion>
                   <version>3.10</version>
-                  <message>Belay is built with Maven 3.10 or newer. ./belay fetches it by itself.</message>
+                  <message>Belay is built with Maven 3.10 or newer. ./belay fetches it, if it can reach Maven Central or your mirror.</message>
                 </requireMavenVersion>
                 <requireJavaVersion>
                   <version>25</version>

@@ -32,8 +32,7 @@ install_tools() {
   mkdir "$belay_staging/tools"
   cp "$here"/{package.json,package-lock.json,eslint.config.js,tsconfig.json} "$belay_staging/tools"
   quietly "installing ESLint and TypeScript" "$belay_cache/lint.log" \
-    npm ci --prefix "$belay_staging/tools" --engine-strict --ignore-scripts --no-audit --no-fund \
-    ${BELAY_NPM:+"--registry=$BELAY_NPM"}
+    npm ci --prefix "$belay_staging/tools" --ignore-scripts --no-audit --no-fund ${BELAY_NPM:+"--registry=$BELAY_NPM"}
   publish "$belay_staging/tools" "$tools"
 }
 
@@ -55,7 +54,9 @@ check_types() { # <file>…
   return 1
 }
 
-"$here/../setup/packages.sh" --only shellcheck npm
+node_version=$(node --version 2>/dev/null) || node_version=v0
+at_least "${node_version#v}" 26 || die "lint needs Node.js 26 or newer. Install it, and put it first on the PATH"
+"$here/../setup/packages.sh" --only shellcheck
 tools=$belay_cache/lint-$(cat "$here"/{package-lock.json,eslint.config.js,tsconfig.json} | sha256sum | cut -c 1-12)
 staging
 install_tools

@@ -195,8 +195,8 @@ run_default() { # <Maven's arguments…>
   need_root
   find_parts jdk
   start_analysis "$@" # The rest of the setup and lint leave a processor idle.
-  prepare_topics smoke
   run_lint
+  prepare_topics smoke
   { finish_analysis_after run_unit_tests_and_train_cache "$@" && run_topic smoke "$@"; } || status=$?
   echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
   return "$status"

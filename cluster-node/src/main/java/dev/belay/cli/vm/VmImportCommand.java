@@ -24,7 +24,7 @@ import tools.jackson.dataformat.yaml.YAMLWriteFeature;
         customSynopsis = "belay vm import <path> [--name <name>] [options]",
         description = {
             "Import a VM from Hyper-V, XenServer, XCP-ng, VMware, Proxmox, oVirt or libvirt.",
-            "Shut the source VM down first. Its files are never changed. The new VM is stopped, and its protection level is 'restart'. Ctrl-C cancels the import and leaves nothing behind. For the export steps, see docs/migrate.md."
+            "Shut the source VM down first. Its files are never changed. The new VM is stopped, and its protection level is 'restart'. Ctrl-C cancels the import and leaves only the disks that --storage has already written. For the export steps, see docs/migrate.md."
         },
         footer =
                 "%n--name=<name> sets the VM's name, or a prefix if the source has several VMs. Default: the source's name.")

@@ -214,7 +214,7 @@ public record ProviderResource(ApiContext api, AccountStore store) implements Re
                             permissions.isPresent(),
                             permissions
                                     .map(granted ->
-                                            "The user gets the role %s. Only a login shows whether the account is enabled."
+                                            "The user gets the role %s. Only a login shows whether the directory accepts the password."
                                                     .formatted(granted.describe()))
                                     .orElse("None of the user's groups has a role."),
                             groups);
