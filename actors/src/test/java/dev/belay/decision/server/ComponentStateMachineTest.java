@@ -67,7 +67,7 @@ class ComponentStateMachineTest {
 
     @ParameterizedTest
     @EnumSource(names = {"DEGRADED", "FAILED", "UNKNOWN"})
-    void componentIsSaidToWorkAgainOnlyWhileItDoes(Health relapse) {
+    void probationLastsOnlyWhileComponentWorks(Health relapse) {
         var failed = component(Kind.DISK, Health.FAILED);
         submitReadings(Kind.DISK, Health.FAILED, 1);
         submitReadings(Kind.DISK, Health.HEALTHY, 1);

@@ -191,7 +191,7 @@ class UnhealthyServerTest {
     }
 
     @Test
-    void vmOnItsMirrorsDisksIsNotSaidToStay() {
+    void vmOnItsMirrorsDisksHasOnlyOnePlan() {
         var view = context(ALPHA_WITH_HUNG_DISK, HEALTHY_BETA);
         var mirrored =
                 new Running(
