@@ -98,8 +98,8 @@ class TestCommandTest {
     void runsLintAndUnitAndSmokeTestsByDefault() throws IOException {
         assertThat(runExpectingExitCode(0))
                 .containsSubsequence(
-                        "guest browser\n",
                         "linted",
+                        "guest browser\n",
                         "verify",
                         "spotless:check",
                         "trained",
