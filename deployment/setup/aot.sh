@@ -16,7 +16,20 @@ fi
 work=$(mktemp -d)
 node=
 other=
-trap 'kill -9 $node $other 2>/dev/null || true; rm -rf "$work"' EXIT
+
+# A node that ends during its lockstep self-test leaves that VM paused. Its processes die with their watchdogs.
+clean_up() {
+  local pid file
+  for pid in $node $other; do
+    kill -9 "$pid" 2>/dev/null || true
+    wait "$pid" 2>/dev/null || true
+  done
+  for file in /proc/[0-9]*/cmdline; do
+    if [[ $(tr '\0' ' ' <"$file") == *" --socket $work/run-"* ]]; then kill -9 "${file//[^0-9]/}" || true; fi
+  done 2>/dev/null
+  rm -rf "$work"
+}
+trap clean_up EXIT
 
 # Two, so that it also learns what nodes say to each other.
 conf() { # <name> <port of its admin endpoint>
