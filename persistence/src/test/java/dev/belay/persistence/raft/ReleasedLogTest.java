@@ -12,13 +12,12 @@ import dev.belay.persistence.raft.store.JournalLogic;
 import dev.belay.persistence.raft.store.JournalReply;
 import dev.belay.persistence.raft.store.JournalStore;
 import dev.belay.persistence.raft.store.ReplyCodec;
+import dev.belay.persistence.raft.voter.RaftLogFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.apache.pekko.actor.ActorSystem;
@@ -26,10 +25,6 @@ import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.persistence.PersistentRepr;
 import org.apache.pekko.serialization.SerializationExtension;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
-import org.apache.ratis.server.raftlog.segmented.LogSegment;
-import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
-import org.apache.ratis.util.SizeInBytes;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -121,20 +116,9 @@ class ReleasedLogTest {
         assertThat(tar.waitFor()).isZero();
         var entries = new ArrayList<LogEntryProto>();
         try (var files = Files.walk(directory)) {
-            var segments =
-                    files.map(LogSegmentPath::matchLogSegment)
-                            .filter(Objects::nonNull)
-                            .sorted(Comparator.comparing(LogSegmentPath::getStartEnd))
-                            .toList();
-            for (var segment : segments) {
-                LogSegment.readSegmentFile(
-                        segment.getPath().toFile(),
-                        segment.getStartEnd(),
-                        SizeInBytes.valueOf("8MB"),
-                        CorruptionPolicy.EXCEPTION,
-                        null,
-                        entries::add);
-            }
+            var metaFile =
+                    files.filter(file -> file.endsWith("raft-meta")).findFirst().orElseThrow();
+            new RaftLogFiles(metaFile.resolveSibling("")).forEachEntry(entries::add);
         }
         return entries;
     }

@@ -17,7 +17,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferExce
 import org.apache.ratis.util.SizeInBytes;
 
 /** Ratis' log and configuration files, while no Ratis server has them open. */
-record RaftLogFiles(Path directory) {
+public record RaftLogFiles(Path directory) {
 
     /**
      * Returns the last configuration that Ratis has applied, unless its file is missing or damaged.
@@ -64,7 +64,7 @@ record RaftLogFiles(Path directory) {
         }
     }
 
-    void forEachEntry(Consumer<LogEntryProto> consumer) throws IOException {
+    public void forEachEntry(Consumer<LogEntryProto> consumer) throws IOException {
         try (var files = Files.list(directory)) {
             var segments =
                     files.map(LogSegmentPath::matchLogSegment)
