@@ -5,6 +5,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
@@ -81,12 +82,15 @@ final class PairRegistry {
                         () -> members.values().stream().anyMatch(PairMember::isDiskInWritePath),
                         stalled ->
                                 members.values().forEach(member -> member.setDiskStalled(stalled)));
+        var mirroredThreshold =
+                DiskStallDetector.Threshold.within(settings.pairs().mirrorTimeout());
         this.mirroredStallDetector =
                 new DiskStallDetector(
                         diskCopies.paths().root(),
-                        DiskStallDetector.Threshold.within(settings.pairs().mirrorTimeout()),
+                        mirroredThreshold,
                         () -> members.values().stream().anyMatch(PairMember::isMirrored),
-                        this::onMirroredDiskStallChanged);
+                        stalled ->
+                                onMirroredDiskStallChanged(stalled, mirroredThreshold.duration()));
     }
 
     /**
@@ -137,9 +141,20 @@ final class PairRegistry {
                         () -> new HypervisorException(replicaId + " has left its pair.", false));
     }
 
-    private void onMirroredDiskStallChanged(boolean stalled) {
+    private void onMirroredDiskStallChanged(boolean stalled, Duration threshold) {
         if (stalled) {
-            members.values().forEach(PairMember::onLocalDiskUnresponsive);
+            members.values().forEach(member -> member.onLocalDiskUnresponsive(threshold));
+        }
+    }
+
+    /**
+     * Throws if the VM needs a disk that is known to hang. The cluster learns of that from a
+     * sensor, which takes a few seconds longer than a guest takes to leave the disk.
+     */
+    void requireResponsiveDisk(VmSpec spec) {
+        if (!spec.mirroredDiskIndexes().isEmpty() && mirroredStallDetector.isStalled()) {
+            throw new HypervisorException(
+                    "Its disk %s is not responding.".formatted(diskCopies.paths().root()), true);
         }
     }
 

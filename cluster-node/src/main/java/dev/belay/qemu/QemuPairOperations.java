@@ -110,7 +110,10 @@ final class QemuPairOperations implements PairOperations {
                                     () -> context.installations().forPeerOf(primary, purpose, spec),
                                     startSequence ->
                                             startSequence.runAsSecondary(
-                                                    purpose, primary, diskHistory));
+                                                    purpose,
+                                                    primary,
+                                                    diskHistory,
+                                                    () -> pairs.requireResponsiveDisk(spec)));
                     if (replica.status().pairRole() instanceof PairRole.Alone) {
                         pairs.reattach(replica);
                     }

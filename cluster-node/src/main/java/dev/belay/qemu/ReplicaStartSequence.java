@@ -151,9 +151,14 @@ final class ReplicaStartSequence {
      * Starts a lockstep secondary, disk mirror or migration target. Returns once it is listening
      * for the primary. Cleans up on failure.
      */
-    void runAsSecondary(PairPurpose purpose, ReplicaId primary, DiskHistory history)
+    void runAsSecondary(
+            PairPurpose purpose,
+            ReplicaId primary,
+            DiskHistory history,
+            Runnable requireResponsiveDisk)
             throws IOException {
         runWithRollback(() -> {
+            requireResponsiveDisk.run();
             switch (purpose) {
                 case LOCKSTEP -> startLockstepSecondary(primary, history);
                 case MIRROR -> startMirror(primary, history);

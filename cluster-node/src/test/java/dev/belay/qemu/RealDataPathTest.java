@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -165,6 +166,29 @@ class RealDataPathTest {
                 client.awaitMoreReplies(10);
                 client.assertNoFailure();
             }
+        }
+    }
+
+    @Test
+    void diskThatItsGuestHasLeftTakesNoMirrorUntilItResponds() throws Exception {
+        try (var drive = SimulatedDrive.mountFor(lab.a)) {
+            startPaired(PairLab.disk("data"), PairPurpose.MIRROR);
+            drive.hang();
+            RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskUnresponsive.class);
+            awaitResult(switchToMirrorDisks());
+            lab.kill(lab.a, 1);
+            lab.kill(lab.b, 2);
+            lab.start(lab.b, 3);
+
+            assertThatThrownBy(() -> lab.establishPair(lab.b, 3, lab.a, 4))
+                    .hasMessageContaining("is not responding");
+
+            drive.endHang();
+            var epoch = new AtomicInteger(4);
+            await().atMost(TIMEOUT)
+                    .ignoreExceptionsMatching(e -> e.toString().contains("is not responding"))
+                    .untilAsserted(
+                            () -> lab.establishPair(lab.b, 3, lab.a, epoch.incrementAndGet()));
         }
     }
 

@@ -45,6 +45,10 @@ public final class DiskStallDetector {
         public static Threshold within(Duration timeout) {
             return new Threshold(timeout.dividedBy(5), 4);
         }
+
+        public Duration duration() {
+            return pollInterval.multipliedBy(missedPollLimit);
+        }
     }
 
     private final Path directory;
@@ -52,6 +56,7 @@ public final class DiskStallDetector {
     private final BooleanSupplier isDiskInUse;
     private final Consumer<Boolean> stallListener;
     private final AtomicBoolean isPolling = new AtomicBoolean();
+    private volatile CompletableFuture<Void> overdueWrite = CompletableFuture.completedFuture(null);
 
     /**
      * Creates a detector.
@@ -75,6 +80,11 @@ public final class DiskStallDetector {
         if (isDiskInUse.getAsBoolean() && isPolling.compareAndSet(false, true)) {
             Thread.ofVirtual().name("disk-watch").start(this::watch);
         }
+    }
+
+    /** Returns whether an overdue test write is still pending, even if polling has stopped. */
+    public boolean isStalled() {
+        return !overdueWrite.isDone();
     }
 
     private void watch() {
@@ -103,13 +113,11 @@ public final class DiskStallDetector {
                                 this::writeProbeIgnoringErrors,
                                 DiskStallDetector::runOnPlatformThread);
             } else if (++missedPolls == threshold.missedPollLimit()) {
+                overdueWrite = testWrite;
                 log.warn(
                         "Storage at {} has not responded for {} ms",
                         directory,
-                        threshold
-                                .pollInterval()
-                                .multipliedBy(threshold.missedPollLimit())
-                                .toMillis());
+                        threshold.duration().toMillis());
             }
             stallListener.accept(missedPolls >= threshold.missedPollLimit());
         }

@@ -479,12 +479,14 @@ public final class PairMember {
      * Reports that the local disk is unresponsive, so that the guest can switch to the mirror's
      * disk.
      */
-    public void onLocalDiskUnresponsive() {
+    public void onLocalDiskUnresponsive(Duration silence) {
         peerLossHandler.runLocked(() -> {
             if (isMirrored() && !peerLossHandler.isLeavingPair()) {
                 listener.accept(
                         new ReplicaEvent.DiskUnresponsive(
-                                replica.replicaId(), "its disk is not responding"));
+                                replica.replicaId(),
+                                "its disk did not respond for %d ms"
+                                        .formatted(silence.toMillis())));
                 if (state.isConverting() && peerLossHandler.isPeerHealthy() && canBorrowDisks()) {
                     Thread.ofVirtual()
                             .name("disconnect-" + replica.replicaId().vm())

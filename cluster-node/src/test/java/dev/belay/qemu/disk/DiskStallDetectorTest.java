@@ -79,4 +79,21 @@ class DiskStallDetectorTest {
         Thread.sleep(2500);
         return reportCount.get() == countBefore;
     }
+
+    @Test
+    void stallIsRememberedUntilTheWriteCompletes() throws Exception {
+        var fifo = directory.resolve(DiskStallDetector.PROBE_FILE);
+        assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
+        assertThat(detector.isStalled()).isFalse();
+        detector.start();
+        await().atMost(TIMEOUT).untilTrue(isStalled);
+
+        isDiskInUse.set(false);
+        await().atMost(TIMEOUT).until(this::haveReportsStopped);
+
+        assertThat(detector.isStalled()).isTrue();
+        try (var _ = Files.newInputStream(fifo)) {
+            await().atMost(TIMEOUT).until(() -> !detector.isStalled());
+        }
+    }
 }
