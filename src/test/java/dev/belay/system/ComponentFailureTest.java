@@ -74,6 +74,19 @@ class ComponentFailureTest {
         assertThat(cluster.vm(VM_NAME).path("protection").asString()).isNotEqualTo("PROTECTED");
     }
 
+    /** The guest leaves a hung disk before the server's sensor has reported it. */
+    @Test
+    void failoverReportNamesHungDisk() {
+        var server = cluster.serverOf(VM_NAME);
+        cluster.lab().injectFault(server, ComponentFault.DISK_HANG);
+        awaitMigratedFrom(server);
+
+        cluster.awaitField(VM_NAME, "explanation", "not responding");
+        var failovers = cluster.lab().get("/api/v1/vms/" + VM_NAME + "/failovers").orElseThrow();
+        assertThat(failovers.path(failovers.size() - 1).path("cause").asString())
+                .containsPattern("server " + server + ".*(did not respond for|not responding)");
+    }
+
     @ParameterizedTest
     @CsvSource({"DISK_HANG, timed out", "DISK_ERROR, input/output error"})
     void doctorNamesFailedDiskAndExits(ComponentFault fault, String finding) throws Exception {

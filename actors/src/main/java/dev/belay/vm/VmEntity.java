@@ -136,6 +136,11 @@ public final class VmEntity
 
     private List<Failover.Step> unreportedFailoverSteps = List.of();
 
+    /**
+     * Not part of the state, because only a report uses it. A replay from a snapshot can lose it.
+     */
+    private Optional<String> borrowingReason = Optional.empty();
+
     private boolean receivedMessageSinceLastTick = true;
 
     /**
@@ -174,6 +179,9 @@ public final class VmEntity
 
     @Override
     protected VmState apply(VmState state, VmEvent event) {
+        if (event instanceof VmEvent.LocalDisksOutdated outdated) {
+            borrowingReason = Optional.of(outdated.reason());
+        }
         return VmEventHandler.apply(state, event);
     }
 
@@ -193,7 +201,8 @@ public final class VmEntity
                         unreportedFailoverSteps,
                         environment.supports(ClusterFeature.MIRROR_CONVERSION),
                         environment.supports(ClusterFeature.PASSED_CHECKS),
-                        environment.supports(ClusterFeature.HOTPLUG));
+                        environment.supports(ClusterFeature.HOTPLUG),
+                        borrowingReason);
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
             lastNoOpTick =

@@ -259,7 +259,10 @@ final class BorrowedDisks {
                         .worstUnhealthyComponent(replicaId.server(), builder.vm().spec())
                         .isPresent()
                 ? EvacuationPolicy.departureReason(builder.vm(), replicaId, builder.view())
-                : "the VM stopped using its disk copy on server %s".formatted(replicaId.server());
+                : "the VM stopped using its disk copy on server %s%s"
+                        .formatted(
+                                replicaId.server(),
+                                builder.context().borrowingReason().map(": "::concat).orElse(""));
     }
 
     // --- Migration to the lender's server ---

@@ -4,6 +4,7 @@ import dev.belay.decision.Failover;
 import dev.belay.decision.cluster.ClusterView;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The information that is needed for a decision, in addition to the VM's state.
@@ -14,6 +15,8 @@ import java.util.List;
  * @param convertsMirrors whether all nodes understand a {@link MirrorConversion}
  * @param recordsPassedChecks whether all nodes understand that a guest is booting
  * @param plugsDevices whether all nodes understand that a running guest gets new devices
+ * @param borrowingReason why the guest last switched to its mirror's disks, if the VM's actor has
+ *     seen that event; only for the failover report
  */
 public record VmDecisionContext(
         Instant at,
@@ -22,7 +25,8 @@ public record VmDecisionContext(
         List<Failover.Step> timedSteps,
         boolean convertsMirrors,
         boolean recordsPassedChecks,
-        boolean plugsDevices) {
+        boolean plugsDevices,
+        Optional<String> borrowingReason) {
     public VmDecisionContext {
         timedSteps = List.copyOf(timedSteps);
     }
@@ -37,11 +41,18 @@ public record VmDecisionContext(
             ClusterView view,
             List<Failover.Step> timedSteps,
             boolean convertsMirrors) {
-        this(at, node, view, timedSteps, convertsMirrors, false, false);
+        this(at, node, view, timedSteps, convertsMirrors, false, false, Optional.empty());
     }
 
     public VmDecisionContext pluggingDevices(boolean isSupported) {
         return new VmDecisionContext(
-                at, node, view, timedSteps, convertsMirrors, recordsPassedChecks, isSupported);
+                at,
+                node,
+                view,
+                timedSteps,
+                convertsMirrors,
+                recordsPassedChecks,
+                isSupported,
+                borrowingReason);
     }
 }

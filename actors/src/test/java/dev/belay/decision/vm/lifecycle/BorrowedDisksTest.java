@@ -125,6 +125,25 @@ class BorrowedDisksTest {
                 new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
     }
 
+    /** No sensor has reported the disk yet. */
+    @Test
+    void failoverReportSaysWhyTheGuestLeftItsDisk() {
+        var context =
+                new VmDecisionContext(
+                        NOW,
+                        "witness",
+                        BOTH_SERVERS_UP.view(),
+                        List.of(),
+                        false,
+                        false,
+                        false,
+                        Optional.of("timed out"));
+
+        var state = (GoingSolo) stateAfter(migratingState(), context, GUEST_MEMORY_SENT);
+
+        assertThat(state.vm().failover().orElseThrow().cause()).contains("alpha", "timed out");
+    }
+
     @Test
     void ignoresFurtherLocalDiskFailures() {
         assertIgnored(borrowingDisksState(), BOTH_SERVERS_UP, DISK_FAILED);
