@@ -12,7 +12,6 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.DurableFile;
 import dev.belay.os.SparseFile;
-import dev.belay.os.Threads;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.UefiFiles;
@@ -27,9 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -751,18 +748,8 @@ public final class DiskCopyFiles {
         return DiskStallDetector.canWrite(paths.root(), timeout);
     }
 
-    /**
-     * Returns quickly. No answer counts as full, because a guest waits for a full disk, whereas a
-     * failed one can restart it.
-     */
-    public boolean mayBeFull() {
-        return CompletableFuture.supplyAsync(
-                        // A file system that cannot be queried reports no space at all.
-                        () ->
-                                paths.root().toFile().getTotalSpace() > 0
-                                        && DiskSensor.findSpaceProblem(paths.root()).isPresent(),
-                        Threads.daemon("disk-space")::start)
-                .completeOnTimeout(true, 200, TimeUnit.MILLISECONDS)
-                .join();
+    /** Returns quickly, even if the file system hangs. */
+    public FreeSpace freeSpace() {
+        return FreeSpace.of(paths.root());
     }
 }

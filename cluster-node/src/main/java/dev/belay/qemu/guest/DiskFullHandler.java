@@ -64,24 +64,36 @@ public final class DiskFullHandler {
     }
 
     /** Starts waiting for free space in the background. QEMU has already paused the guest. */
-    public synchronized void onDiskFull(int diskIndex, String diskName) {
+    public void onDiskFull(int diskIndex, String diskName) {
+        beginWaiting(diskIndex, diskName, "is out of space", "is full");
+    }
+
+    /** Like {@link #onDiskFull}, if it is unknown whether the write failed for lack of space. */
+    public void onDiskPossiblyFull(int diskIndex, String diskName) {
+        beginWaiting(diskIndex, diskName, "cannot be written", "did not report its free space");
+    }
+
+    private synchronized void beginWaiting(
+            int diskIndex, String diskName, String symptom, String cause) {
         if (waitReason.isEmpty()) {
-            waitReason = Optional.of("its disk '%s' is out of space".formatted(diskName));
+            var summary = "its disk '%s' %s".formatted(diskName, symptom);
+            waitReason = Optional.of(summary);
             Thread.ofVirtual()
                     .name("room-" + diskName)
-                    .start(() -> awaitFreeSpace(diskIndex, diskName));
+                    .start(() -> awaitFreeSpace(diskIndex, diskName, summary, cause));
         }
     }
 
-    private void awaitFreeSpace(int diskIndex, String diskName) {
+    private void awaitFreeSpace(int diskIndex, String diskName, String summary, String cause) {
         var directory = diskFileByIndex.apply(diskIndex).map(Path::getParent);
         var reason =
-                "its disk '%s' is out of space: %s is full"
+                "%s: %s %s"
                         .formatted(
-                                diskName,
+                                summary,
                                 directory
                                         .map(Path::toString)
-                                        .orElse("the disk directory on the other server"));
+                                        .orElse("the disk directory on the other server"),
+                                cause);
         waitReason = Optional.of(reason);
         log.warn("Guest is paused: {}", reason);
         for (var poll = 1;

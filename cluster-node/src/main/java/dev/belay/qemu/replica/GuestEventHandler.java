@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.disk.FreeSpace;
 import dev.belay.qemu.guest.DiskErrorRetrier;
 import dev.belay.qemu.guest.DiskFullHandler;
 import dev.belay.qemu.guest.GuestCrashDetector;
@@ -47,7 +48,7 @@ final class GuestEventHandler {
     private final GuestCrashDetector crashDetector;
     private final Runnable resumeGuest;
     private final Runnable quitQemu;
-    private final BooleanSupplier isRingDiskFull;
+    private final Supplier<FreeSpace> freeSpaceBehindRing;
 
     /**
      * Creates the handler.
@@ -55,7 +56,7 @@ final class GuestEventHandler {
      * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
      *     allowed
      * @param diskFileLookup returns a disk's file by index, or empty if it is on another server
-     * @param isRingDiskFull tells a full disk from a failed one, which the shared-memory ring
+     * @param freeSpaceBehindRing tells a full disk from a failed one, which the shared-memory ring
      *     cannot
      */
     GuestEventHandler(
@@ -67,7 +68,7 @@ final class GuestEventHandler {
             IntFunction<Optional<Path>> diskFileLookup,
             BooleanSupplier isRunning,
             BooleanSupplier isPausedByIoError,
-            BooleanSupplier isRingDiskFull,
+            Supplier<FreeSpace> freeSpaceBehindRing,
             Consumer<ReplicaEvent> eventSink) {
         this.pairListener = pairListener;
         this.diskErrorRetrier = new DiskErrorRetrier(resumeGuest);
@@ -80,7 +81,7 @@ final class GuestEventHandler {
                         this::onWaitingForSpace);
         this.resumeGuest = resumeGuest;
         this.quitQemu = quitQemu;
-        this.isRingDiskFull = isRingDiskFull;
+        this.freeSpaceBehindRing = freeSpaceBehindRing;
         this.manifest = manifest;
         this.crashDetector = crashDetector;
         this.eventSink = eventSink;
@@ -170,14 +171,19 @@ final class GuestEventHandler {
         }
         var reason = data.path("reason").asString("");
         if (data.path("action").asString("").equals("stop")) {
-            boolean isDiskFull =
-                    data.path("nospace").asBoolean(false)
-                            || (data.path("operation").asString("").equals("write")
-                                    && isRingDiskFull.getAsBoolean());
-            onPausedByIoError(diskIndex.getAsInt(), reason, isDiskFull);
+            onPausedByIoError(diskIndex.getAsInt(), reason, freeSpaceAt(data));
         } else {
             onReadErrorPassedToGuest(diskIndex.getAsInt(), reason);
         }
+    }
+
+    private FreeSpace freeSpaceAt(JsonNode error) {
+        if (error.path("nospace").asBoolean(false)) {
+            return FreeSpace.EXHAUSTED;
+        }
+        return error.path("operation").asString("").equals("write")
+                ? freeSpaceBehindRing.get()
+                : FreeSpace.NOT_THE_CAUSE;
     }
 
     private void onReadErrorPassedToGuest(int diskIndex, String reason) {
@@ -201,20 +207,24 @@ final class GuestEventHandler {
         }
     }
 
-    private void onPausedByIoError(int diskIndex, String reason, boolean isDiskFull) {
+    private void onPausedByIoError(int diskIndex, String reason, FreeSpace freeSpace) {
+        // In doubt, the guest waits as for a full disk, because a failed one can restart it.
+        boolean mayBeFull = freeSpace != FreeSpace.NOT_THE_CAUSE;
         var listener = pairListener.get();
         // A guest that borrows (runs on) the mirror's disks has no other copy to switch to. If
         // those disks are full, bypass the pair listener and wait for free space. A loss of the
         // mirror's disks is reported separately.
         boolean isMirrorDiskFull =
-                isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
+                mayBeFull && listener != null && listener.isBorrowingMirrorDisks();
         if (!isMirrorDiskFull && listener != null && listener.tryHandleIoError()) {
             return;
         }
         if (listener != null && listener.isInLockstep()) {
             // Do not wait or retry, because the lockstep peer can continue immediately.
             reportDiskFailure(diskIndex, reason);
-        } else if (isDiskFull) {
+        } else if (freeSpace == FreeSpace.UNKNOWN) {
+            diskFullHandler.onDiskPossiblyFull(diskIndex, diskName(diskIndex));
+        } else if (mayBeFull) {
             diskFullHandler.onDiskFull(diskIndex, diskName(diskIndex));
         } else if (listener != null && listener.hasLocalWriteCertainlyFailed()) {
             reportDiskFailure(diskIndex, reason);

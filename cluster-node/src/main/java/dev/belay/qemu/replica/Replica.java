@@ -8,6 +8,7 @@ import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.os.ProcessId;
 import dev.belay.os.TimeMark;
+import dev.belay.qemu.disk.FreeSpace;
 import dev.belay.qemu.guest.GuestCrashDetector;
 import dev.belay.qemu.guest.GuestPauseTracker;
 import dev.belay.qemu.guest.GuestStopMonitor;
@@ -106,7 +107,7 @@ public final class Replica {
                         this::diskFile,
                         () -> isRunning() && !isDetached(),
                         this::mayBePausedOnDiskError,
-                        this::isRingDiskFull,
+                        this::freeSpaceBehindRing,
                         observer);
         this.stopMonitor =
                 new GuestStopMonitor(
@@ -511,13 +512,14 @@ public final class Replica {
         ringPeerEpoch = epoch;
     }
 
-    private boolean isRingDiskFull() {
+    private FreeSpace freeSpaceBehindRing() {
         var listener = pairListener;
         return listener != null
-                && !listener.isBorrowingMirrorDisks()
-                && Files.exists(files.ringMarker())
-                && spec().hasOnlyMirroredDisks()
-                && cleaner.diskCopies().mayBeFull();
+                        && !listener.isBorrowingMirrorDisks()
+                        && Files.exists(files.ringMarker())
+                        && spec().hasOnlyMirroredDisks()
+                ? cleaner.diskCopies().freeSpace()
+                : FreeSpace.NOT_THE_CAUSE;
     }
 
     private Optional<Path> diskFile(int diskIndex) {
