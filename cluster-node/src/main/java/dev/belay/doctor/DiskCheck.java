@@ -41,7 +41,8 @@ final class DiskCheck implements Check {
             exit
             """;
 
-    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+    /** Outlasts {@link CheckRunner}, which can tell a hung disk from a busy machine. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofMinutes(1);
 
     private static final String FAILED_DISK_REMEDY =
             "Check the kernel log (journalctl -k) and replace the disk.";
@@ -57,10 +58,12 @@ final class DiskCheck implements Check {
 
     private final Path dataDir;
     private final Path disksDir;
+    private volatile Path currentDirectory;
 
     DiskCheck(Path dataDir, Path disksDir) {
         this.dataDir = dataDir.toAbsolutePath().normalize();
         this.disksDir = disksDir;
+        this.currentDirectory = this.dataDir;
     }
 
     @Override
@@ -70,16 +73,10 @@ final class DiskCheck implements Check {
 
     @Override
     public Finding timeoutFinding() {
-        return hungFinding(
-                SUBJECT,
-                disksDir.equals(dataDir) ? dataDir.toString() : dataDir + " or " + disksDir);
-    }
-
-    private static Finding hungFinding(String subject, String directories) {
         return Finding.bad(
-                subject,
+                SUBJECT + " " + currentDirectory,
                 "A small write to %s timed out. The disk is hung or extremely slow."
-                        .formatted(directories),
+                        .formatted(currentDirectory),
                 FAILED_DISK_REMEDY);
     }
 
@@ -90,7 +87,8 @@ final class DiskCheck implements Check {
             var mounts = Mounts.read();
             var findings = new ArrayList<Finding>();
             findings.add(checkDirectory("belay.node.data-dir", dataDir, mounts, isRoot));
-            if (!disksDir.equals(dataDir)) {
+            if (!disksDir.equals(dataDir) && !Thread.currentThread().isInterrupted()) {
+                currentDirectory = disksDir;
                 boolean isOnDataDisk =
                         areDirectoriesOnSameDisk() && mounts.findMissingMount(disksDir).isEmpty();
                 findings.add(
@@ -104,8 +102,8 @@ final class DiskCheck implements Check {
         }
     }
 
-    private static Finding checkDirectory(
-            String settingKey, Path directory, Mounts mounts, boolean isRoot) throws IOException {
+    private Finding checkDirectory(String settingKey, Path directory, Mounts mounts, boolean isRoot)
+            throws IOException {
         var missingMount = mounts.findMissingMount(directory);
         if (missingMount.isPresent()) {
             return notMountedFinding(directory, missingMount.get());
@@ -118,8 +116,9 @@ final class DiskCheck implements Check {
                                 "-c",
                                 PROBE_SCRIPT,
                                 nearestExistingDirectory(directory).toString()));
-        if (probe.status() < 0 && probe.output().contains("timed out")) {
-            return hungFinding(SUBJECT + " " + directory, directory.toString());
+        if (Thread.currentThread().isInterrupted()
+                || (probe.status() < 0 && probe.output().contains("timed out"))) {
+            return timeoutFinding();
         }
         return probe.output().contains("Input/output error")
                 ? Finding.bad(

@@ -192,7 +192,9 @@ public final class ServerStateMachine {
                         stored.stream()
                                 .filter(old ->
                                         old.kind().describesSpeed() || isUnreadFault(old, readings))
-                                .filter(old -> measured.stream().noneMatch(old::isSameComponent)))
+                                .filter(old -> measured.stream().noneMatch(old::isSameComponent))
+                                // Nothing shows any longer that it works.
+                                .map(Component::offProbation))
                 .toList();
     }
 

@@ -217,6 +217,8 @@ class ServerFencingProofTest {
 
             assertThat(storedAfter(fault, List.of(unread))).containsExactly(unread, fault);
             assertThat(storedAfter(fault, List.of(unread, fault))).containsExactly(unread, fault);
+            assertThat(storedAfter(fault.onProbation(), List.of(unread)))
+                    .containsExactly(unread, fault);
             assertThat(storedAfter(fault, List.of(repaired))).containsExactly(repaired);
             assertThat(storedAfter(fault, List.of())).isEmpty();
         }
