@@ -63,6 +63,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             context.conflictCheck().accept(spec);
             context.requireEligibleServers(DiskTransfer.withoutMirroredDiskPaths(spec));
             warnAboutLocalDisks(spec);
+            warnAboutUnmirroredDisks(spec);
             warnAboutHooksAndHugePages(virsh, definition);
             if (retainedDisks.isEmpty()) {
                 transfer.requireFreeSpace(spec.disks(), context.staging().settings().disksDir());
@@ -138,6 +139,16 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         if (definition.usesHugePages()) {
             context.warn(
                     "The VM uses huge pages, which Belay does not check. Reserve enough on each server, or it cannot fail over.");
+        }
+    }
+
+    private void warnAboutUnmirroredDisks(VmSpec spec) {
+        for (var disk : spec.disks()) {
+            if (request.mirror() && disk.readOnly()) {
+                context.warn(
+                        "Disk '%s' is read-only and is not mirrored, so the VM gets level restart. Each server needs %s."
+                                .formatted(disk.name(), DiskTransfer.pathOf(disk)));
+            }
         }
     }
 

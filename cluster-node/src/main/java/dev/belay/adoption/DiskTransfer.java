@@ -97,7 +97,8 @@ record DiskTransfer(LibvirtJobContext context) {
         if (!Files.isRegularFile(file)) {
             throw LibvirtJobContext.refusal(
                     file
-                            + " is a block device, which cannot be locked across servers. Copy it to a file on shared storage or, with KVM, use --mirror.");
+                            + " is a block device, which cannot be locked across servers. Copy it to a file on shared storage"
+                            + (disk.readOnly() ? "." : " or, with KVM, use --mirror."));
         }
         return disk;
     }

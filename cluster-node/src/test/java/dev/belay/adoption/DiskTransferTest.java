@@ -1,6 +1,7 @@
 package dev.belay.adoption;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.job.ProgressChannel;
@@ -75,5 +76,21 @@ class DiskTransferTest {
             output.append(new String(line, StandardCharsets.UTF_8));
         }
         assertThat(output).contains("\"bytes\":" + (8L << 40)).doesNotContain("error");
+    }
+
+    @Test
+    @SuppressWarnings("NullAway") // A refusal uses nothing of the context.
+    void mirrorIsNotSuggestedForReadOnlyDevice() {
+        var transfer = new DiskTransfer(null);
+
+        assertThatThrownBy(() -> transfer.planDisk(device(false), false))
+                .hasMessageContainingAll("block device", "--mirror");
+        assertThatThrownBy(() -> transfer.planDisk(device(true), true))
+                .hasMessageContaining("block device")
+                .hasMessageNotContaining("--mirror");
+    }
+
+    private static DiskSpec device(boolean isReadOnly) {
+        return new DiskSpec("vda", DiskKind.SHARED, Optional.of("/dev/null"), "raw", 0, isReadOnly);
     }
 }

@@ -14,6 +14,7 @@ import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
@@ -106,7 +107,7 @@ public final class VmLevels {
                                     unmirroredDisk.get().name(),
                                     unmirroredDisk.get().kind(),
                                     spec.adopted().isPresent()
-                                            ? "Release the VM and adopt it with --mirror"
+                                            ? remedyForAdoptedDisk(unmirroredDisk.get())
                                             : "Create the VM with disks of kind MIRRORED"));
         }
         if (spec.placement().only().stream().distinct().count() == 1) {
@@ -187,5 +188,11 @@ public final class VmLevels {
                     VmMirror.beginLockstep(builder, s).build();
             default -> SecondServerSearch.searchIfNeeded(builder).build();
         };
+    }
+
+    private static String remedyForAdoptedDisk(DiskSpec disk) {
+        return disk.readOnly()
+                ? "Release the VM, remove that disk or make it writable, and adopt the VM with --mirror"
+                : "Release the VM and adopt it with --mirror";
     }
 }
