@@ -119,15 +119,18 @@ public final class MemoryCopy {
             var status = migration.path("status").asString("");
             var sample = toSample(migration, began.elapsed());
             if (status.equals("pre-switchover")) {
-                // The guest is paused now. Neither limit must apply to checkpoints.
-                setParameters(
-                        Map.of(
-                                "max-bandwidth",
-                                SyncRate.UNLIMITED,
-                                "cpu-throttle-initial",
-                                1L,
-                                "max-cpu-throttle",
-                                1L));
+                if (isLockstep) {
+                    // Neither limit must apply to checkpoints. A migration's last pass ignores
+                    // both.
+                    setParameters(
+                            Map.of(
+                                    "max-bandwidth",
+                                    SyncRate.UNLIMITED,
+                                    "cpu-throttle-initial",
+                                    1L,
+                                    "max-cpu-throttle",
+                                    1L));
+                }
                 progress.reportThrottle(0);
                 progress.reportPercent(100);
                 log.info(

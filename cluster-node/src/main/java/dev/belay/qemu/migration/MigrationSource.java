@@ -8,6 +8,7 @@ import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
@@ -105,12 +106,17 @@ public final class MigrationSource {
                 diskIndexesToCopy.isEmpty() ? progressBetween(0, 100) : progressBetween(50, 100),
                 this::throwIfAbortedOrDiskSyncFailed);
         timer.lap("copied the memory");
-        flashWriteDetector.throwIfWritten();
-        throwIfCoordinatorUnreachable.run();
-        if (!diskIndexesToCopy.isEmpty()) {
-            diskSync.finish();
+        GuestPriority.boost(replica);
+        try {
+            flashWriteDetector.throwIfWritten();
+            throwIfCoordinatorUnreachable.run();
+            if (!diskIndexesToCopy.isEmpty()) {
+                diskSync.finish();
+            }
+            memoryCopy.completeSwitchover("completed", throwIfAborted);
+        } finally {
+            GuestPriority.reset(replica);
         }
-        memoryCopy.completeSwitchover("completed", throwIfAborted);
         timer.lap("paused the guest and sent the remaining state");
         return timer.timings();
     }

@@ -3,6 +3,7 @@ package dev.belay.qemu.pair;
 import dev.belay.model.Epoch;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replication.PairQemuArguments;
@@ -53,6 +54,7 @@ final class DiskBorrowing {
     void switchToMirror(DiskCopyFiles diskCopies) throws IOException {
         boolean usesFastPath = manifest.spec().usesFastPath();
         member.awaitQemuConnection();
+        GuestPriority.boost(replica);
         try {
             switchAllDisks();
         } catch (QmpException e) {
@@ -65,6 +67,8 @@ final class DiskBorrowing {
                 replica.abandonStuckQemu();
             }
             throw e;
+        } finally {
+            GuestPriority.reset(replica);
         }
     }
 

@@ -16,9 +16,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sets the CPU priority of a VM's QEMU and storage daemon. All VMs normally have the same priority,
- * which is lower than Belay's own. A replicated VM gets a higher priority during a failover,
- * because its clients are waiting and other busy guests must not delay it. The methods return
- * quickly and ignore failures.
+ * which is lower than Belay's own. A replicated VM gets a higher priority during a failover or a
+ * migration's pause, because its clients are waiting and other busy guests must not delay it. The
+ * methods return quickly and ignore failures.
  */
 public final class GuestPriority {
     private static final Logger log = LoggerFactory.getLogger(GuestPriority.class);

@@ -3,6 +3,8 @@ package dev.belay.qemu.replication;
 import dev.belay.model.Epoch;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replication.PairQmp.Command;
+import java.util.ArrayList;
 import java.util.Map;
 import java.util.function.Predicate;
 
@@ -31,23 +33,28 @@ public final class QuorumChildReplacer {
             Predicate<String> isLost) {
         var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);
         var placeholderNode = PairQemuArguments.placeholderNodeName(diskIndex, peerEpoch);
+        var commands = new ArrayList<Command>();
         PairQemuArguments.placeholderNodes(
                         diskIndex, peerEpoch, qmp.sizeInBytes(QemuCommand.topNodeName(diskIndex)))
                 .stream()
                 .filter(node -> !childrenByNode.containsKey(node.path("node-name").asString("")))
-                .forEach(node -> qmp.run("blockdev-add", node));
+                .forEach(node -> commands.add(new Command("blockdev-add", node)));
         var children = childrenByNode.getOrDefault(quorumNode, Map.of());
         if (!children.containsValue(placeholderNode)) {
-            qmp.run(
-                    "x-blockdev-change",
-                    QmpClient.arguments().put("parent", quorumNode).put("node", placeholderNode));
+            commands.add(change(quorumNode, "node", placeholderNode));
         }
         children.forEach((childSlot, node) -> {
             if (isLost.test(node)) {
-                qmp.run(
-                        "x-blockdev-change",
-                        QmpClient.arguments().put("parent", quorumNode).put("child", childSlot));
+                commands.add(change(quorumNode, "child", childSlot));
             }
         });
+        // The guest is paused. If a command fails, QEMU refuses those that depend on it.
+        qmp.runAll(commands.stream());
+    }
+
+    private static Command change(String quorumNode, String key, String value) {
+        return new Command(
+                "x-blockdev-change",
+                QmpClient.arguments().put("parent", quorumNode).put(key, value));
     }
 }
