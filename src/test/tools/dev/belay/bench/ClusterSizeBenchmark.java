@@ -52,14 +52,7 @@ final class ClusterSizeBenchmark {
         options =
                 plan.checkout().equals(ownCheckout())
                         ? own
-                        : own.withNodeCommand(
-                                List.of(
-                                        "env",
-                                        "-u",
-                                        "BELAY_LEASH",
-                                        plan.checkout().resolve("belay").toString(),
-                                        "node",
-                                        "--config"));
+                        : LastRelease.withNodesFrom(plan.checkout(), own);
     }
 
     static Path ownCheckout() {

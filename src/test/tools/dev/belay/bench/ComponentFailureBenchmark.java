@@ -2,6 +2,7 @@ package dev.belay.bench;
 
 import dev.belay.lab.ComponentFault;
 import dev.belay.lab.LabException;
+import dev.belay.lab.LabOptions;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.util.ArrayList;
@@ -65,14 +66,51 @@ final class ComponentFailureBenchmark {
     }
 
     private static List<Metric> measure(Scenario scenario, Benchmark.Plan plan) {
+        var own = measure(scenario, plan, RestartTestbed.options());
+        var metrics = new ArrayList<>(own.delays());
+        metrics.addAll(own.losses());
+        plan.baseline()
+                .ifPresent(checkout -> {
+                    plan.progress().report("the same with the last release");
+                    var options = LastRelease.withNodesFrom(checkout, RestartTestbed.options());
+                    metrics.addAll(ratios(own, measure(scenario, plan, options)));
+                });
+        return metrics;
+    }
+
+    private record Result(Metric write, Metric reply, Metric silence, List<Metric> losses) {
+        List<Metric> delays() {
+            return List.of(write, reply, silence);
+        }
+    }
+
+    private static List<Metric> ratios(Result own, Result baseline) {
+        return List.of(
+                ratio("write", own.write(), baseline.write()),
+                ratio("reply", own.reply(), baseline.reply()),
+                ratio("silence", own.silence(), baseline.silence()));
+    }
+
+    private static Metric ratio(String name, Metric own, Metric baseline) {
+        return Metric.of(
+                "... longest %s, relative to the last release".formatted(name),
+                "%",
+                List.of(100 * own.median() / baseline.median()));
+    }
+
+    private static Result measure(Scenario scenario, Benchmark.Plan plan, LabOptions options) {
         var maxWriteLatencies = new ArrayList<Double>();
         var maxReplyLatencies = new ArrayList<Double>();
+        var maxSilences = new ArrayList<Double>();
         long wrongReplies;
         DiskWriteClient.LineCounts diskLineCounts;
-        try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
+        try (var testbed =
+                LockstepTestbed.start(
+                        options, "COMPONENT", TestVm.Disk.MIRRORED, plan.progress())) {
             var writer = new DiskWriteClient(testbed.guestAddress());
             try (writer;
-                    var client = new SteadyClient(testbed.guestAddress())) {
+                    var client = new SteadyClient(testbed.guestAddress());
+                    var prober = ConnectionProber.ofClosedPort(testbed.guestAddress())) {
                 for (int run = 1; run <= plan.runs(); run++) {
                     testbed.awaitMirror();
                     var server =
@@ -81,6 +119,7 @@ final class ComponentFailureBenchmark {
                                     : testbed.vmJson().path("secondary").asString();
                     client.resetLongestWait();
                     writer.resetMaxLatency();
+                    long faultTime = System.nanoTime();
                     testbed.lab().injectFault(server, scenario.fault);
                     LockstepTestbed.await(
                             "the VM to stop using the degraded server",
@@ -95,16 +134,18 @@ final class ComponentFailureBenchmark {
                     requireConnected(client, writer);
                     maxWriteLatencies.add(writer.maxLatencyMillis());
                     maxReplyLatencies.add(client.awaitMoreReplies().longestWait().toNanos() / 1e6);
+                    maxSilences.add(prober.longestSilenceMillis(faultTime));
                     plan.progress()
                             .report(
-                                    "run %d of %d: %s on %s: slowest write %.0f ms, slowest reply %.0f ms"
+                                    "run %d of %d: %s on %s: slowest write %.0f ms, slowest reply %.0f ms, longest silence %.0f ms"
                                             .formatted(
                                                     run,
                                                     plan.runs(),
                                                     scenario.fault,
                                                     server,
                                                     maxWriteLatencies.getLast(),
-                                                    maxReplyLatencies.getLast()));
+                                                    maxReplyLatencies.getLast(),
+                                                    maxSilences.getLast()));
                     testbed.lab().repair(server, ComponentFault.Component.values());
                     // Restart the node process, which would otherwise wait for a while before it
                     // trusts the repaired component.
@@ -117,24 +158,29 @@ final class ComponentFailureBenchmark {
             testbed.restartGuest();
             diskLineCounts = writer.verify();
         }
-        return List.of(
+        return new Result(
                 Metric.of(
                         scenario.metricKeyPrefix + " -> longest write",
                         "ms",
                         maxWriteLatencies,
                         scenario.targetMillis),
                 Metric.of("... longest wait on a connection held open", "ms", maxReplyLatencies),
-                Metric.of(
-                        "... replies wrong, lost or twice",
-                        "replies",
-                        List.of((double) wrongReplies),
-                        0),
-                Metric.of(
-                        "... acknowledged lines lost or there twice, of "
-                                + diskLineCounts.acknowledged(),
-                        "lines",
-                        List.of((double) (diskLineCounts.lost() + diskLineCounts.duplicated())),
-                        0));
+                Metric.of("... longest silence of the guest", "ms", maxSilences),
+                List.of(
+                        Metric.of(
+                                "... replies wrong, lost or twice",
+                                "replies",
+                                List.of((double) wrongReplies),
+                                0),
+                        Metric.of(
+                                "... acknowledged lines lost or there twice, of "
+                                        + diskLineCounts.acknowledged(),
+                                "lines",
+                                List.of(
+                                        (double)
+                                                (diskLineCounts.lost()
+                                                        + diskLineCounts.duplicated())),
+                                0)));
     }
 
     private static void requireConnected(SteadyClient client, DiskWriteClient writer) {

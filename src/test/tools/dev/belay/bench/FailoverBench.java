@@ -2,9 +2,11 @@ package dev.belay.bench;
 
 import dev.belay.lab.LabException;
 import dev.belay.lab.TimedProgress;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
@@ -103,6 +105,11 @@ final class FailoverBench implements Callable<Integer> {
             description = "Comma-separated list of benchmarks to run.")
     private List<String> selectedNames = List.of();
 
+    @Option(
+            names = "--baseline",
+            description = "In 'component': also measure the last release, and print the ratios.")
+    private boolean hasBaseline;
+
     @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
@@ -120,9 +127,17 @@ final class FailoverBench implements Callable<Integer> {
                     spec.commandLine(), "--runs and --minutes must be at least 1");
         }
         var selected = selectedBenchmarks();
+        if (hasBaseline && selected.stream().noneMatch(one -> one.name().equals("component"))) {
+            throw new ParameterException(
+                    spec.commandLine(), "--baseline applies only to the benchmark 'component'");
+        }
+        var baseline = hasBaseline ? Optional.of(LastRelease.checkout()) : Optional.<Path>empty();
         var plan =
                 new Benchmark.Plan(
-                        runs, Duration.ofMinutes(loadMinutes), new TimedProgress(System.err));
+                        runs,
+                        Duration.ofMinutes(loadMinutes),
+                        baseline,
+                        new TimedProgress(System.err));
         var metrics = new ArrayList<Metric>();
         var failed = false;
         for (var benchmark : selected) {

@@ -37,13 +37,21 @@ final class LockstepTestbed implements AutoCloseable {
 
     static LockstepTestbed start(
             String level, TestVm.Disk disk, LabOptions.ProgressListener progress) {
+        return start(RestartTestbed.options(), level, disk, progress);
+    }
+
+    static LockstepTestbed start(
+            LabOptions options,
+            String level,
+            TestVm.Disk disk,
+            LabOptions.ProgressListener progress) {
         progress.report("starting a lab and a VM with disk kind " + disk);
         var testVm =
                 TestVm.of(RestartTestbed.VM_NAME)
                         .withLevel(level)
                         .withDisk(disk)
                         .withBootTimeout(TIMEOUT);
-        return startWithCustomVm(lab -> lab.createVm(testVm).address());
+        return startWithCustomVm(options, lab -> lab.createVm(testVm).address());
     }
 
     /**

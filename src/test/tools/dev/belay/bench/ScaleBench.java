@@ -2,13 +2,11 @@ package dev.belay.bench;
 
 import dev.belay.bench.scale.ScaleMeasurement;
 import dev.belay.lab.TimedProgress;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
@@ -142,7 +140,7 @@ final class ScaleBench implements Callable<Integer> {
             plans.add(
                     new ClusterSizeBenchmark.Plan(
                             "3 servers, last release",
-                            Path.of(Objects.requireNonNull(System.getenv("BELAY_RELEASE"))),
+                            LastRelease.checkout(),
                             3,
                             idleTime,
                             runs,
