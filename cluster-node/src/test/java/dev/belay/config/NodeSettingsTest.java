@@ -3,6 +3,7 @@ package dev.belay.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.installed.RequiredClusterVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,6 +53,29 @@ class NodeSettingsTest {
     void maxConcurrentStartsIsConfigurableAndPositiveByDefault() throws IOException {
         assertThat(load("").maxConcurrentStarts()).isPositive();
         assertThat(load("belay.server.starts-at-once = 7").maxConcurrentStarts()).isEqualTo(7);
+    }
+
+    @Test
+    void ringIsOnUnlessTurnedOff() throws IOException {
+        assertThat(load("").qemu().storage().usesRing()).isTrue();
+        assertThat(load("belay.storage.ring = off").qemu().storage().usesRing()).isFalse();
+    }
+
+    @Test
+    void updateIsFinalOnceTheNodeHasRecordedClusterVersion5() throws IOException {
+        var isFinal =
+                load("belay.node.data-dir = \"%s\"".formatted(directory))
+                        .qemu()
+                        .storage()
+                        .isUpdateFinal();
+        var file = directory.resolve(RequiredClusterVersion.FILE_NAME);
+        assertThat(isFinal.getAsBoolean()).isFalse();
+
+        Files.writeString(file, new RequiredClusterVersion(4, "0.4.0").toFileContent());
+        assertThat(isFinal.getAsBoolean()).isFalse();
+
+        Files.writeString(file, new RequiredClusterVersion(5, "0.5.0").toFileContent());
+        assertThat(isFinal.getAsBoolean()).isTrue();
     }
 
     @Test

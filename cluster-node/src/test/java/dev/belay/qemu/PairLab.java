@@ -15,6 +15,7 @@ import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.runtime.Manifest;
@@ -58,9 +59,13 @@ final class PairLab implements AutoCloseable {
     }
 
     PairLab(PairSettings pairSettings) throws IOException {
-        a = new QemuLab(0, pairSettings);
+        this(pairSettings, StorageSettings.DEFAULT);
+    }
+
+    PairLab(PairSettings pairSettings, StorageSettings storage) throws IOException {
+        a = new QemuLab(0, pairSettings, storage);
         try {
-            b = new QemuLab(1, pairSettings);
+            b = new QemuLab(1, pairSettings, storage);
         } catch (IOException | RuntimeException e) {
             a.close();
             throw e;

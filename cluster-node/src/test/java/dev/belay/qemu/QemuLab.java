@@ -14,6 +14,8 @@ import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.host.StorageSettings;
 import dev.belay.qemu.host.TestSettings;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
@@ -74,24 +76,37 @@ public final class QemuLab implements AutoCloseable {
     }
 
     QemuLab(int serverNumber, PairSettings pairSettings) throws IOException {
-        this(serverNumber, pairSettings, DEFAULT_LEASE_DURATION);
+        this(serverNumber, pairSettings, StorageSettings.DEFAULT);
+    }
+
+    QemuLab(int serverNumber, PairSettings pairSettings, StorageSettings storage)
+            throws IOException {
+        this(serverNumber, pairSettings, storage, DEFAULT_LEASE_DURATION);
     }
 
     /**
      * Creates a server with a custom lease duration, for tests that wait for the lease to expire.
      */
     QemuLab(Duration leaseDuration) throws IOException {
-        this(0, PairSettings.DEFAULT, leaseDuration);
+        this(0, PairSettings.DEFAULT, StorageSettings.DEFAULT, leaseDuration);
     }
 
-    private QemuLab(int serverNumber, PairSettings pairSettings, Duration leaseDuration)
+    private QemuLab(
+            int serverNumber,
+            PairSettings pairSettings,
+            StorageSettings storage,
+            Duration leaseDuration)
             throws IOException {
         this.leaseDuration = leaseDuration;
         dir = Files.createTempDirectory("qlab");
         networkNumber = allocateNetwork();
         bridge = "qt" + ProcessHandle.current().pid() + "n" + networkNumber;
         subnet = "10.213." + ((ProcessHandle.current().pid() % 28) * MAX_NETWORKS + networkNumber);
-        settings = settings(dir, "lab" + serverNumber, "BELAY_QEMU", pairSettings);
+        settings =
+                QemuSettingsBuilder.builder(
+                                settings(dir, "lab" + serverNumber, "BELAY_QEMU", pairSettings))
+                        .storage(storage)
+                        .build();
         // Without a fixed MAC address, the bridge would use a tap's address and change it when that
         // tap is removed. Guests would keep replying to the old address until their next ARP
         // request.

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.PairPurpose;
+import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.host.StorageSettings;
+import dev.belay.qemu.host.StorageSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.RingExports;
 import dev.belay.qemu.replica.RingSelfTest;
@@ -19,6 +22,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -165,6 +169,42 @@ class RealRingTest {
             assertThat(routeOfDataDisk(lab)).containsExactly("ownn1.e2");
             lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=1M count=2 oflag=direct");
         }
+    }
+
+    @Test
+    void guestStaysOnNbdIfRingIsOff() throws Exception {
+        var storage = StorageSettingsBuilder.builder(StorageSettings.DEFAULT).usesRing(false);
+        try (var lab = new PairLab(PairSettings.DEFAULT, storage.build())) {
+            startMirroredOnPlainNbd(lab);
+        }
+    }
+
+    /** The last release could not take over a guest that is on the ring. */
+    @Test
+    void ringIsUsedOnlyByPairsThatBeginAfterTheUpdateIsFinal() throws Exception {
+        var isFinal = new AtomicBoolean();
+        var storage =
+                StorageSettingsBuilder.builder(StorageSettings.DEFAULT).isUpdateFinal(isFinal::get);
+        try (var lab = new PairLab(PairSettings.DEFAULT, storage.build())) {
+            startMirroredOnPlainNbd(lab);
+
+            isFinal.set(true);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            lab.kill(lab.b, 2);
+            lab.establishPair(lab.a, 1, lab.b, 3);
+
+            assertThat(lab.qmp(lab.a, 1).blockNodes().get("own1.e3")).containsValue("ownr1.e3");
+        }
+    }
+
+    private static void startMirroredOnPlainNbd(PairLab lab) throws Exception {
+        lab.useDataDisk(PairLab.disk("data").withSizeMiB(64), PairPurpose.MIRROR);
+        lab.start(lab.a, 1);
+        lab.establishPair(lab.a, 1, lab.b, 2);
+        assertThat(lab.qmp(lab.a, 1).blockNodes())
+                .containsKey("own1.e2")
+                .doesNotContainKeys("ownn1.e2", "ownr1.e2");
+        lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=1M count=2 oflag=direct");
     }
 
     /** A backup changes the graph like this. In an I/O thread, the daemon would soon hang. */

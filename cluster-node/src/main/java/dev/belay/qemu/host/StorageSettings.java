@@ -1,5 +1,6 @@
 package dev.belay.qemu.host;
 
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.function.BooleanSupplier;
  * @param usesRing whether QEMU may reach the local copy of a mirrored disk through shared memory
  * @param isUpdateFinal whether this node can no longer be rolled back to the previous release
  */
+@RecordBuilder
 public record StorageSettings(
         boolean trustsFileLocks,
         Path cephConfig,

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.persistence.raft.voter.RaftLogCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -103,6 +104,31 @@ class TornLogTest {
                     .singleElement()
                     .asString()
                     .contains("belay server readmit c");
+        }
+    }
+
+    /** A recovery is refused for a sole voter, but this one cannot start without it. */
+    @Test
+    void soleVoterThatHasLostItsConfigurationCanBeRecovered() throws Exception {
+        try (var voters =
+                TestVoters.start(directory, 1, settings -> settings.withSnapshotThreshold(4))) {
+            for (int i = 1; i <= 10; i++) {
+                awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "x")));
+            }
+            await().atMost(TestVoters.TIMEOUT)
+                    .ignoreExceptions()
+                    .until(() -> Files.exists(findFile(voters.directory("a"), "snapshot.")));
+            voters.stopVoter("a");
+            try (var intact = RaftLogCopy.read(voters.settings("a"))) {
+                assertThat(intact.hasOtherVoters()).isFalse();
+            }
+
+            Files.writeString(findFile(voters.directory("a"), "raft-meta.conf"), "");
+
+            try (var damaged = RaftLogCopy.read(voters.settings("a"))) {
+                assertThat(damaged.hasOtherVoters()).isTrue();
+                damaged.apply(appendCommand("vm|a", 11, "x"));
+            }
         }
     }
 
