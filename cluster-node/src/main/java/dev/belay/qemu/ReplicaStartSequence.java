@@ -157,8 +157,14 @@ final class ReplicaStartSequence {
             DiskHistory history,
             Runnable requireResponsiveDisk)
             throws IOException {
-        runWithRollback(() -> {
+        // A rollback would wait for the disk that these checks complain about.
+        try {
+            StuckQemu.requireExited(replica.files());
             requireResponsiveDisk.run();
+        } catch (IOException | HypervisorException e) {
+            throw toGuestNeverRanError(e);
+        }
+        runWithRollback(() -> {
             switch (purpose) {
                 case LOCKSTEP -> startLockstepSecondary(primary, history);
                 case MIRROR -> startMirror(primary, history);
