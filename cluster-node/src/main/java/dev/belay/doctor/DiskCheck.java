@@ -8,7 +8,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -56,57 +55,56 @@ final class DiskCheck implements Check {
     record Measurement(
             String settingKey, Path directory, long freeBytes, Optional<Duration> writeLatency) {}
 
+    private final String settingKey;
+    private final Path directory;
     private final Path dataDir;
-    private final Path disksDir;
-    private volatile Path currentDirectory;
 
-    DiskCheck(Path dataDir, Path disksDir) {
-        this.dataDir = dataDir.toAbsolutePath().normalize();
-        this.disksDir = disksDir;
-        this.currentDirectory = this.dataDir;
+    private DiskCheck(String settingKey, Path directory, Path dataDir) {
+        this.settingKey = settingKey;
+        this.directory = directory;
+        this.dataDir = dataDir;
+    }
+
+    /** Returns one check for each directory, so that a hung disk does not hide the other. */
+    static List<DiskCheck> of(Path dataDir, Path disksDir) {
+        var normalized = dataDir.toAbsolutePath().normalize();
+        var dataCheck = new DiskCheck("belay.node.data-dir", normalized, normalized);
+        return disksDir.equals(normalized)
+                ? List.of(dataCheck)
+                : List.of(dataCheck, new DiskCheck("belay.node.disks-dir", disksDir, normalized));
     }
 
     @Override
     public String subject() {
-        return SUBJECT;
+        return SUBJECT + " " + directory;
     }
 
     @Override
     public Finding timeoutFinding() {
         return Finding.bad(
-                SUBJECT + " " + currentDirectory,
+                subject(),
                 "A small write to %s timed out. The disk is hung or extremely slow."
-                        .formatted(currentDirectory),
+                        .formatted(directory),
                 FAILED_DISK_REMEDY);
     }
 
     @Override
     public List<Finding> run() {
         try {
-            boolean isRoot = ProcessPrivileges.current().isRoot();
-            var mounts = Mounts.read();
-            var findings = new ArrayList<Finding>();
-            findings.add(checkDirectory("belay.node.data-dir", dataDir, mounts, isRoot));
-            if (!disksDir.equals(dataDir) && !Thread.currentThread().isInterrupted()) {
-                currentDirectory = disksDir;
-                boolean isOnDataDisk =
-                        areDirectoriesOnSameDisk() && mounts.findMissingMount(disksDir).isEmpty();
-                findings.add(
-                        isOnDataDisk
-                                ? sameDiskFinding(disksDir)
-                                : checkDirectory("belay.node.disks-dir", disksDir, mounts, isRoot));
-            }
-            return findings;
+            return List.of(checkDirectory());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private Finding checkDirectory(String settingKey, Path directory, Mounts mounts, boolean isRoot)
-            throws IOException {
+    private Finding checkDirectory() throws IOException {
+        var mounts = Mounts.read();
         var missingMount = mounts.findMissingMount(directory);
         if (missingMount.isPresent()) {
             return notMountedFinding(directory, missingMount.get());
+        }
+        if (!directory.equals(dataDir) && areDirectoriesOnSameDisk()) {
+            return sameDiskFinding(directory);
         }
         var probe =
                 Tool.run(
@@ -125,7 +123,7 @@ final class DiskCheck implements Check {
                         SUBJECT + " " + directory,
                         "A small write failed with an input/output error.",
                         FAILED_DISK_REMEDY)
-                : evaluate(measure(settingKey, directory), isRoot);
+                : evaluate(measure(settingKey, directory), ProcessPrivileges.current().isRoot());
     }
 
     /**
@@ -143,7 +141,7 @@ final class DiskCheck implements Check {
 
     private boolean areDirectoriesOnSameDisk() throws IOException {
         return Files.getFileStore(nearestExistingDirectory(dataDir))
-                .equals(Files.getFileStore(nearestExistingDirectory(disksDir)));
+                .equals(Files.getFileStore(nearestExistingDirectory(directory)));
     }
 
     static Finding sameDiskFinding(Path disksDir) {

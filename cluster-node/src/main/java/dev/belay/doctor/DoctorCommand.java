@@ -125,7 +125,7 @@ public final class DoctorCommand implements Callable<Integer> {
         } else {
             checks.add(new TestedVersionsCheck(Optional.empty()));
         }
-        checks.add(new DiskCheck(settings.dataDir(), settings.disksDir()));
+        checks.addAll(DiskCheck.of(settings.dataDir(), settings.disksDir()));
         checks.add(new ClockSyncCheck());
         checks.add(new WireGuardCheck(settings.stringValue("tunnel.program")));
         checks.add(
