@@ -38,6 +38,8 @@ public final class DiskFullHandler {
     /** A user-facing message, or empty if the guest is not waiting. */
     private volatile Optional<String> waitReason = Optional.empty();
 
+    private volatile boolean isKnownToBeFull;
+
     /**
      * Creates the handler.
      *
@@ -65,35 +67,36 @@ public final class DiskFullHandler {
 
     /** Starts waiting for free space in the background. QEMU has already paused the guest. */
     public void onDiskFull(int diskIndex, String diskName) {
-        beginWaiting(diskIndex, diskName, "is out of space", "is full");
+        beginWaiting(diskIndex, diskName, true);
     }
 
     /** Like {@link #onDiskFull}, if it is unknown whether the write failed for lack of space. */
     public void onDiskPossiblyFull(int diskIndex, String diskName) {
-        beginWaiting(diskIndex, diskName, "cannot be written", "did not report its free space");
+        beginWaiting(diskIndex, diskName, false);
     }
 
-    private synchronized void beginWaiting(
-            int diskIndex, String diskName, String symptom, String cause) {
+    private synchronized void beginWaiting(int diskIndex, String diskName, boolean isFull) {
+        // Each failed retry of the write updates this.
+        isKnownToBeFull = isFull;
         if (waitReason.isEmpty()) {
-            var summary = "its disk '%s' %s".formatted(diskName, symptom);
-            waitReason = Optional.of(summary);
+            waitReason = Optional.of(describe(diskName, "its disk directory"));
             Thread.ofVirtual()
                     .name("room-" + diskName)
-                    .start(() -> awaitFreeSpace(diskIndex, diskName, summary, cause));
+                    .start(() -> awaitFreeSpace(diskIndex, diskName));
         }
     }
 
-    private void awaitFreeSpace(int diskIndex, String diskName, String summary, String cause) {
+    private String describe(String diskName, String directory) {
+        return isKnownToBeFull
+                ? "its disk '%s' is out of space: %s is full".formatted(diskName, directory)
+                : "its disk '%s' cannot be written: %s did not report its free space"
+                        .formatted(diskName, directory);
+    }
+
+    private void awaitFreeSpace(int diskIndex, String diskName) {
         var directory = diskFileByIndex.apply(diskIndex).map(Path::getParent);
-        var reason =
-                "%s: %s %s"
-                        .formatted(
-                                summary,
-                                directory
-                                        .map(Path::toString)
-                                        .orElse("the disk directory on the other server"),
-                                cause);
+        var place = directory.map(Path::toString).orElse("the disk directory on the other server");
+        var reason = describe(diskName, place);
         waitReason = Optional.of(reason);
         log.warn("Guest is paused: {}", reason);
         for (var poll = 1;
@@ -104,6 +107,8 @@ public final class DiskFullHandler {
                     && tryResume()) {
                 break;
             }
+            reason = describe(diskName, place);
+            waitReason = Optional.of(reason);
             waitListener.accept(reason);
         }
         waitReason = Optional.empty();

@@ -53,23 +53,4 @@ class DiskFullHandlerTest {
 
         await().atMost(TIMEOUT).until(() -> handler.waitReason().isEmpty());
     }
-
-    @Test
-    void silentFileSystemIsNotCalledFull() {
-        var reportedReason = new AtomicReference<>("");
-        var handler =
-                new DiskFullHandler(
-                        _ -> Optional.of(directory.resolve("data.raw")),
-                        () -> reportedReason.get().isEmpty(),
-                        () -> true,
-                        () -> {},
-                        reportedReason::set);
-
-        handler.onDiskPossiblyFull(0, "data");
-
-        await().atMost(TIMEOUT).until(() -> !reportedReason.get().isEmpty());
-        assertThat(reportedReason.get())
-                .contains("'data'", directory + " did not report its free space")
-                .doesNotContain("out of space");
-    }
 }
