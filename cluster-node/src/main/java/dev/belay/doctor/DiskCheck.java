@@ -16,8 +16,6 @@ import java.util.Optional;
  * Raft log, and the directory of the VMs' disks.
  */
 final class DiskCheck implements Check {
-    private static final String SUBJECT = "disk";
-
     /** With less free space than this, a voter does not start its Raft log. */
     private static final long MIN_FREE_BYTES = 16L << 20;
 
@@ -57,26 +55,27 @@ final class DiskCheck implements Check {
 
     private final String settingKey;
     private final Path directory;
-    private final Path dataDir;
 
-    private DiskCheck(String settingKey, Path directory, Path dataDir) {
+    private DiskCheck(String settingKey, Path directory) {
         this.settingKey = settingKey;
         this.directory = directory;
-        this.dataDir = dataDir;
     }
 
     /** Returns one check for each directory, so that a hung disk does not hide the other. */
-    static List<DiskCheck> of(Path dataDir, Path disksDir) {
+    static List<Check> of(Path dataDir, Path disksDir) {
         var normalized = dataDir.toAbsolutePath().normalize();
-        var dataCheck = new DiskCheck("belay.node.data-dir", normalized, normalized);
+        var dataCheck = new DiskCheck("belay.node.data-dir", normalized);
         return disksDir.equals(normalized)
                 ? List.of(dataCheck)
-                : List.of(dataCheck, new DiskCheck("belay.node.disks-dir", disksDir, normalized));
+                : List.of(
+                        dataCheck,
+                        new DiskCheck("belay.node.disks-dir", disksDir),
+                        new DedicatedDiskCheck(normalized, disksDir));
     }
 
     @Override
     public String subject() {
-        return SUBJECT + " " + directory;
+        return subjectOf(directory);
     }
 
     @Override
@@ -103,9 +102,6 @@ final class DiskCheck implements Check {
         if (missingMount.isPresent()) {
             return notMountedFinding(directory, missingMount.get());
         }
-        if (!directory.equals(dataDir) && areDirectoriesOnSameDisk()) {
-            return sameDiskFinding(directory);
-        }
         var probe =
                 Tool.run(
                         PROBE_TIMEOUT,
@@ -120,7 +116,7 @@ final class DiskCheck implements Check {
         }
         return probe.output().contains("Input/output error")
                 ? Finding.bad(
-                        SUBJECT + " " + directory,
+                        subjectOf(directory),
                         "A small write failed with an input/output error.",
                         FAILED_DISK_REMEDY)
                 : evaluate(measure(settingKey, directory), ProcessPrivileges.current().isRoot());
@@ -132,30 +128,22 @@ final class DiskCheck implements Check {
      */
     static Finding notMountedFinding(Path directory, Path mount) {
         return Finding.bad(
-                SUBJECT + " " + directory,
+                subjectOf(directory),
                 "%s is listed in /etc/fstab but not mounted, so the node and VM data stored there is unavailable."
                         .formatted(mount),
                 "Stop the node, mount the disk (mount %s), and start the node."
                         .formatted(Tool.shellQuote(mount.toString())));
     }
 
-    private boolean areDirectoriesOnSameDisk() throws IOException {
-        return Files.getFileStore(nearestExistingDirectory(dataDir))
-                .equals(Files.getFileStore(nearestExistingDirectory(directory)));
-    }
-
-    static Finding sameDiskFinding(Path disksDir) {
-        return Finding.degraded(
-                SUBJECT + " " + disksDir,
-                "belay.node.disks-dir is set, but is on the same disk as the cluster log.",
-                "Mount the disk intended for this directory.");
+    static String subjectOf(Path directory) {
+        return "disk " + directory;
     }
 
     /**
      * Returns the directory or its nearest existing ancestor. A missing directory would be created
      * on the same disk as that ancestor.
      */
-    private static Path nearestExistingDirectory(Path directory) {
+    static Path nearestExistingDirectory(Path directory) {
         var candidate = directory;
         while (!Files.isDirectory(candidate) && candidate.getParent() != null) {
             candidate = candidate.getParent();
@@ -192,7 +180,7 @@ final class DiskCheck implements Check {
      * Rates a measurement. The verdict {@code POOR} means degraded, and {@code BAD} means broken.
      */
     static Finding evaluate(Measurement measurement, boolean isRoot) {
-        var subject = SUBJECT + " " + measurement.directory();
+        var subject = subjectOf(measurement.directory());
         if (measurement.freeBytes() < MIN_FREE_BYTES) {
             return Finding.bad(
                     subject,
