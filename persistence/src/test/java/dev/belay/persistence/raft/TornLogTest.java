@@ -70,13 +70,8 @@ class TornLogTest {
     void configurationFromBeforeTheSnapshotIsRestored() throws Exception {
         try (var voters =
                 TestVoters.start(directory, 3, settings -> settings.withSnapshotThreshold(4))) {
-            for (int i = 1; i <= 10; i++) {
-                awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "x")));
-            }
+            appendTenEventsAndAwaitSnapshot(voters, "c");
             awaitOffsetOnVoterC(voters, 10);
-            await().atMost(TestVoters.TIMEOUT)
-                    .ignoreExceptions()
-                    .until(() -> Files.exists(findFile(voters.directory("c"), "snapshot.")));
             List.of("c", "b", "a").forEach(voters::stopVoter);
             var file = findFile(voters.directory("c"), "raft-meta.conf");
             var configuration = Files.readAllBytes(file);
@@ -112,12 +107,7 @@ class TornLogTest {
     void soleVoterThatHasLostItsConfigurationCanBeRecovered() throws Exception {
         try (var voters =
                 TestVoters.start(directory, 1, settings -> settings.withSnapshotThreshold(4))) {
-            for (int i = 1; i <= 10; i++) {
-                awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "x")));
-            }
-            await().atMost(TestVoters.TIMEOUT)
-                    .ignoreExceptions()
-                    .until(() -> Files.exists(findFile(voters.directory("a"), "snapshot.")));
+            appendTenEventsAndAwaitSnapshot(voters, "a");
             voters.stopVoter("a");
             try (var intact = RaftLogCopy.read(voters.settings("a"))) {
                 assertThat(intact.hasOtherVoters()).isFalse();
@@ -130,6 +120,16 @@ class TornLogTest {
                 damaged.apply(appendCommand("vm|a", 11, "x"));
             }
         }
+    }
+
+    private static void appendTenEventsAndAwaitSnapshot(TestVoters voters, String voter)
+            throws Exception {
+        for (int i = 1; i <= 10; i++) {
+            awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "x")));
+        }
+        await().atMost(TestVoters.TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> Files.exists(findFile(voters.directory(voter), "snapshot.")));
     }
 
     private static Path findFile(Path voterDirectory, String prefix) throws IOException {
