@@ -262,6 +262,25 @@ class LibvirtTest {
     }
 
     @Test
+    void readOnlyDiskKeepsVmAtLevelRestart() {
+        var tools = LAB.lab().sharedDirectory() + "/tools.img";
+        alpha.run("truncate -s 1M " + tools);
+        var vm =
+                AdoptedVm.install(
+                        cluster,
+                        "kiosk",
+                        IMAGE_DIRECTORY,
+                        "--disk %s,bus=virtio,format=raw,readonly=on".formatted(tools));
+
+        assertThat(vm.runBelayVmCommand("alpha", "adopt --mirror"))
+                .contains("is read-only and is not mirrored", tools, "adopted at level restart");
+        assertThat(vm.runFailingBelayVmCommand("alpha", "protect --level component"))
+                .contains("remove that disk or make it writable");
+
+        vm.runBelayVmCommand("alpha", "release");
+    }
+
+    @Test
     void dryRunAndRejectedAdoptionLeaveVmUnchanged() {
         var vm = AdoptedVm.install(cluster, "odd", IMAGE_DIRECTORY, "");
         var stateCommand =
