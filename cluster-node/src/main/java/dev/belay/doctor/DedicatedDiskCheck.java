@@ -20,7 +20,11 @@ record DedicatedDiskCheck(Path dataDir, Path disksDir) implements Check {
 
     @Override
     public List<Finding> run() {
-        var mounts = Mounts.read();
+        return evaluate(Mounts.read());
+    }
+
+    /** A missing mount is left to {@link DiskCheck}, which names the command that fixes it. */
+    List<Finding> evaluate(Mounts mounts) {
         boolean isMounted =
                 mounts.findMissingMount(dataDir).isEmpty()
                         && mounts.findMissingMount(disksDir).isEmpty();

@@ -3,7 +3,10 @@ package dev.belay.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.doctor.Finding.Verdict;
+import dev.belay.qemu.host.Mounts;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -23,6 +26,17 @@ class DedicatedDiskCheckTest {
     @Test
     void acceptsAnotherFileSystem() {
         assertThat(new DedicatedDiskCheck(dataDir, Path.of("/proc")).run()).isEmpty();
+    }
+
+    @Test
+    void staysSilentWhileEitherDiskIsNotMounted() {
+        var logDir = dataDir.resolve("log");
+        var disksDir = dataDir.resolve("vms");
+        var check = new DedicatedDiskCheck(logDir, disksDir);
+
+        assertThat(check.evaluate(new Mounts(List.of(), Set.of()))).hasSize(1);
+        assertThat(check.evaluate(new Mounts(List.of(logDir), Set.of()))).isEmpty();
+        assertThat(check.evaluate(new Mounts(List.of(disksDir), Set.of()))).isEmpty();
     }
 
     @Test
