@@ -16,6 +16,7 @@ import dev.belay.qemu.host.PairSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
@@ -509,6 +510,29 @@ class RealMirrorTest {
             assertThat(syncMirror(lab.a, 1, lab.b, 6)).as("incremental sync").isTrue();
             diskClient.awaitMoreReplies(10);
             assertCopiesIdentical();
+        }
+    }
+
+    @Test
+    void rollbackAfterNodeRestartDoesNotBlameLocalDisk() throws Exception {
+        lab.start(lab.a, 1);
+        try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
+            syncMirror(lab.a, 1, lab.b, 2);
+            diskClient.awaitMoreReplies(5);
+            // A write waits for the mirror, so the rollback makes it fail.
+            PairLab.sendSignal(lab.replicaProcess(lab.b, 2, Role.STORAGE), "STOP");
+            lab.a.simulateNodeRestart();
+            // The node ended while its guest wrote to both copies, but before it saved that stage.
+            var files = ReplicaFiles.of(lab.a.settings.runDir(), lab.spec().name(), new Epoch(1));
+            PairState.read(files).orElseThrow().withStage(PairState.Stage.SYNCING).write(files);
+
+            awaitResult(lab.a.hypervisor().replicas().reattach());
+
+            Awaitility.await().atMost(TIMEOUT).until(() -> PairState.read(files).isEmpty());
+            diskClient.awaitMoreReplies(50);
+            assertStandalone();
+            assertThat(files.replicationMarker()).doesNotExist();
+            assertThat(lab.a.events).noneMatch(ReplicaEvent.DiskFailed.class::isInstance);
         }
     }
 

@@ -8,6 +8,9 @@ import dev.belay.qemu.replica.PairListener;
 import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -44,10 +47,19 @@ public final class PairEventHandler implements PairListener {
     PairEventHandler(PairMember member, PeerLossHandler peerLossHandler) {
         this.member = member;
         this.peerLossHandler = peerLossHandler;
+        this.replicationStarting = Files.exists(member.replica().files().replicationMarker());
     }
 
-    /** Records that the primary's guest is about to write to both disk copies. */
+    /**
+     * Records that the primary's guest is about to write to both disk copies. A rollback then makes
+     * writes fail, which the next node process must not blame on the local disk either.
+     */
     public void onReplicationStarting() {
+        try {
+            Files.write(member.replica().files().replicationMarker(), new byte[0]);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
         replicationStarting = true;
     }
 

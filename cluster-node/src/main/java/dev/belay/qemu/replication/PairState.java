@@ -154,6 +154,7 @@ public record PairState(
     }
 
     public static void delete(ReplicaFiles files) throws IOException {
+        Files.deleteIfExists(files.replicationMarker());
         Files.deleteIfExists(files.pairStateFile());
     }
 }

@@ -121,6 +121,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("created-" + disk);
     }
 
+    /** Returns the marker that exists from the moment when a guest may write to its peer. */
+    public Path replicationMarker() {
+        return dir.resolve("replicating");
+    }
+
     public Path peerLostMarker(Epoch peerEpoch) {
         return dir.resolve("missed-" + peerEpoch);
     }
