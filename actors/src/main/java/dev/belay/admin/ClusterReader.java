@@ -41,6 +41,9 @@ public interface ClusterReader {
 
     List<NodeInfo> nodes();
 
+    /** Returns the servers that have left the cluster, but for which a VM still waits. */
+    List<NodeInfo> awaitedFormerServers();
+
     /** Returns a summary of all servers, for use in placing VMs. */
     ClusterView view();
 

@@ -2,6 +2,7 @@ package dev.belay.server;
 
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.Decision;
+import dev.belay.decision.Evidence;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.server.FailureHistory;
@@ -224,6 +225,11 @@ public final class ServerEntity
                         .warn("cluster lease settings are not known yet: {}", cause.toString());
                 yield Effect().none();
             }
+            case DeliverInput(ServerInput.QueryIncarnationStatus(_, var incarnation))
+                    when state instanceof ServerState.Live
+                            && incarnation.equals(currentIncarnation)
+                            && environment.isRemoved(name) ->
+                    process(state, lossByRemoval());
             case DeliverInput(ServerInput.VmRequest vmRequest) -> {
                 long now = System.nanoTime();
                 // One ProcessBatch message covers all queued requests. Resend it after an interval,
@@ -308,6 +314,24 @@ public final class ServerEntity
                 fencingMode(loss),
                 // The next sequence number serves as the ID of this suspected failure. It is
                 // unique, because every suspicion persists an event.
+                lastSequenceNumber(context) + 1);
+    }
+
+    /**
+     * No failure detector watches a removed server. A VM that still has a replica there would wait
+     * for its end forever, and accept no lease expiry as proof meanwhile (safety rule 14).
+     */
+    private ServerInput.Lost lossByRemoval() {
+        var evidence =
+                new Evidence(Instant.now(), "operator", name + " was removed from the cluster");
+        return new ServerInput.Lost(
+                currentIncarnation,
+                List.of(evidence),
+                1,
+                1,
+                environment.isFailoverEnabled(),
+                false,
+                ServerInput.FencingMode.IMMEDIATE,
                 lastSequenceNumber(context) + 1);
     }
 
@@ -412,7 +436,10 @@ public final class ServerEntity
     private void callFenceAgent(ServerName server, Incarnation incarnation) {
         boolean alreadyCalled =
                 fenceAgentCall.filter(call -> call.incarnation().equals(incarnation)).isPresent();
-        if (alreadyCalled || !environment.fenceAgent().isConfiguredFor(server)) {
+        // A removed machine may have another use by now.
+        if (alreadyCalled
+                || environment.isRemoved(server)
+                || !environment.fenceAgent().isConfiguredFor(server)) {
             return;
         }
         var result = environment.fenceAgent().powerOff(server);

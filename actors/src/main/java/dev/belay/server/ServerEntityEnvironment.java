@@ -64,6 +64,9 @@ public interface ServerEntityEnvironment {
 
     boolean isReachable(ServerName server);
 
+    /** Returns whether the server was removed from the cluster, which is final. */
+    boolean isRemoved(ServerName server);
+
     /** Subscribes to the local failure detector's notifications about the server. */
     void subscribe(ServerName server, ActorRef<ServerFailureDetector.Notification> listener);
 

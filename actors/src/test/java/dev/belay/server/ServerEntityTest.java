@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.cluster.liveness.ServerFailureDetector;
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerAction;
@@ -64,6 +65,7 @@ class ServerEntityTest {
     private final List<String> admissionRefusals = new CopyOnWriteArrayList<>();
     private boolean hasFenceAgent;
     private boolean isServerReachable;
+    private boolean isServerRemoved;
     private LeaseTerms leaseTerms = DEFAULT_LEASE_TERMS;
     private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState>
             serverEntity;
@@ -134,6 +136,11 @@ class ServerEntityTest {
         @Override
         public boolean isReachable(ServerName server) {
             return isServerReachable;
+        }
+
+        @Override
+        public boolean isRemoved(ServerName server) {
+            return isServerRemoved;
         }
 
         @Override
@@ -230,6 +237,31 @@ class ServerEntityTest {
                         action ->
                                 assertThat(action.notification())
                                         .isInstanceOf(VmInput.FenceProved.class));
+    }
+
+    @Test
+    void removedServerThatVmWaitsForIsFencedWithoutPowerOff() {
+        var query =
+                new ServerEntity.DeliverInput(
+                        new ServerInput.QueryIncarnationStatus(WEB, INCARNATION_1));
+        hasFenceAgent = true;
+        powerOffResult.complete(new FenceAgent.Result(true, "powered off"));
+        assertThat(serverEntity.runCommand(query).hasNoEvents()).isTrue();
+        isServerRemoved = true;
+
+        assertThat(serverEntity.runCommand(query).events())
+                .first()
+                .isInstanceOf(ServerEvent.FencingBegan.class);
+
+        assertThat(actionProbe.expectMessageClass(ServerAction.NotifyVm.class).notification())
+                .isInstanceOf(VmInput.ServerLost.class);
+        assertThat(serverEntity.getState()).isInstanceOf(ServerState.Fencing.class);
+        advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(60))
+                .until(() -> serverEntity.getState() instanceof ServerState.Fenced);
+        assertThat(((ServerState.Fenced) serverEntity.getState()).proof().kind())
+                .isEqualTo(FencingProof.Kind.LEASE);
     }
 
     @Test

@@ -82,7 +82,7 @@ record AdminClient(
     @Override
     public CompletionStage<Reply<NodeInfo>> request(
             ServerName server, ServerInput.Request request, AuditRecord audit) {
-        var node = statusReader.settings().nodeDirectory().node(server).orElseThrow();
+        var node = statusReader.nodeOrFormerServer(server);
         return this.<Reply<ServerState>>askAdminActor(
                         replyTo -> new AdminActor.ForwardToServer(server, request, audit, replyTo),
                         REQUEST_TIMEOUT)

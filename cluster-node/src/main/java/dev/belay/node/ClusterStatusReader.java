@@ -4,6 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
 import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.liveness.ApiExposureTracker;
@@ -28,6 +29,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.StatusSources;
 import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.fencing.FenceAgentMonitor;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskSpec;
@@ -127,6 +129,23 @@ record ClusterStatusReader(
         return settings.nodeDirectory().nodes().stream()
                 .map(node -> nodeInfo(node, model.server(node.name())))
                 .toList();
+    }
+
+    @Override
+    public List<NodeInfo> awaitedFormerServers() {
+        return model.activeVms().values().stream()
+                .flatMap(vm -> ReplicaIds.unfinished(vm).stream())
+                .map(ReplicaId::server)
+                .distinct()
+                .filter(name -> settings.nodeDirectory().node(name).isEmpty())
+                .map(name -> nodeInfo(nodeOrFormerServer(name), model.server(name)))
+                .toList();
+    }
+
+    Node nodeOrFormerServer(ServerName name) {
+        return settings.nodeDirectory()
+                .node(name)
+                .orElse(new Node(name, NodeDirectory.Role.SERVER, "", 0, false, ""));
     }
 
     /**

@@ -203,6 +203,11 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
+    public boolean isRemoved(ServerName server) {
+        return model.state(Singletons.MEMBERS).formerNames().contains(server);
+    }
+
+    @Override
     public FenceAgent fenceAgent() {
         return fenceAgent;
     }

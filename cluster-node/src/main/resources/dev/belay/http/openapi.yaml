@@ -1455,7 +1455,7 @@ paths:
       operationId: confirmServerOff
       x-role: admin
       summary: Manually confirm that a server is powered off
-      description: Fences the server. If it is already fenced, the request also counts as proof that a lockstep VM, or a VM whose only disk copy is there, no longer runs on it.
+      description: Fences the server. If it is already fenced, the request also counts as proof that a lockstep VM, or a VM whose only disk copy is there, no longer runs on it. A server that has left the cluster is accepted while a VM waits for it.
       requestBody:
         required: true
         content:

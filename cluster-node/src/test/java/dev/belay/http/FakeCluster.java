@@ -236,6 +236,7 @@ public final class FakeCluster
     public volatile boolean shouldExecuteActions = true;
     public volatile List<ServerName> alphaUnreachablePeers = List.of();
     public volatile boolean isAlphaReachable = true;
+    public volatile boolean isAlphaRemoved;
     public volatile boolean isBetaReachable;
     public volatile String betaStatus = "absent";
 
@@ -821,7 +822,9 @@ public final class FakeCluster
     @Override
     public synchronized List<NodeInfo> nodes() {
         if (staleReadsLeft == 0) {
-            return nodes(alphaState);
+            return nodes(alphaState).stream()
+                    .filter(node -> !(isAlphaRemoved && node.name().equals(ALPHA)))
+                    .toList();
         }
         var staleNodes = nodes(staleAlphaState.orElse(alphaState));
         staleReadsLeft--;
@@ -829,6 +832,11 @@ public final class FakeCluster
             List.copyOf(vms.keySet()).forEach(vm -> deliver(new VmName(vm), new VmInput.Tick()));
         }
         return staleNodes;
+    }
+
+    @Override
+    public synchronized List<NodeInfo> awaitedFormerServers() {
+        return isAlphaRemoved ? List.of(node(ALPHA)) : List.of();
     }
 
     private List<NodeInfo> nodes(ServerState stateOfAlpha) {

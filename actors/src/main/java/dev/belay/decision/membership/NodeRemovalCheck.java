@@ -1,13 +1,17 @@
 package dev.belay.decision.membership;
 
+import dev.belay.decision.FencingProof;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.SiteRights;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
 import java.util.Collection;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /** Decides whether removing a node would endanger the quorum, data or a running VM. */
 public record NodeRemovalCheck(
@@ -47,7 +51,9 @@ public record NodeRemovalCheck(
                         ? " start the VMs from older copies (belay vm start <name> --from-outdated-copy),"
                         : "";
         return dependentVms.isEmpty()
-                ? standbyRefusal(vmStates).or(this::runningVmsRefusal)
+                ? standbyRefusal(vmStates)
+                        .or(this::runningVmsRefusal)
+                        .or(() -> waitingVmsRefusal(vmStates))
                 : Optional.of(
                         "Only %s has up-to-date disks for %s. Start the server,%s or delete these VMs first: belay vm delete <name>"
                                 .formatted(name, String.join(", ", dependentVms), alternative));
@@ -82,5 +88,35 @@ public record NodeRemovalCheck(
                             "%s is not responding and has not been fenced yet, so it may still be running VMs. See: belay server list"
                                     .formatted(name));
         };
+    }
+
+    /** Nothing watches a removed server, and no fence agent is called for it. */
+    private Optional<String> waitingVmsRefusal(Collection<Present> vmStates) {
+        var waiting =
+                vmStates.stream()
+                        .filter(this::dependsOnServer)
+                        .map(vmState -> vmState.name().value())
+                        .sorted()
+                        .collect(Collectors.joining(", "));
+        if (waiting.isEmpty()) {
+            return Optional.empty();
+        }
+        return switch (state) {
+            case ServerState.Live _ ->
+                    Optional.of(
+                            "%1$s is still stopping or restarting %2$s. Wait until it is evacuated: belay server maintenance %1$s"
+                                    .formatted(name, waiting));
+            case ServerState.Fenced fenced when fenced.proof().kind() == FencingProof.Kind.LEASE ->
+                    Optional.of(
+                            "The lease of %1$s has expired, but it may still be running %2$s. If 'belay status' shows a VM that keeps waiting, and you are certain that %1$s is powered off, confirm that first: belay server confirm-off %1$s --yes-i-checked"
+                                    .formatted(name, waiting));
+            default -> Optional.empty();
+        };
+    }
+
+    private boolean dependsOnServer(Present vmState) {
+        return ReplicaIds.unfinished(vmState).stream().anyMatch(id -> id.server().equals(name))
+                || (vmState instanceof VmState.BackingOff backingOff
+                        && backingOff.lastReplicaId().server().equals(name));
     }
 }

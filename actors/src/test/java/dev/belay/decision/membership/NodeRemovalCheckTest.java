@@ -2,9 +2,14 @@ package dev.belay.decision.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.QuorumStatus;
 import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.util.List;
@@ -60,5 +65,47 @@ class NodeRemovalCheckTest {
                 .contains("belay server maintenance alpha");
         assertThat(refusalToRemoveAlpha(false, false, ALL_REACHABLE, LIVE_SERVER))
                 .contains("not been fenced");
+    }
+
+    @Test
+    void waitsUntilSourceOfMigrationHasEnded() {
+        var evacuated =
+                Samples.applyServerEvents(
+                        LIVE_SERVER, List.of(new ServerEvent.MaintenanceBegan(Samples.NOW, false)));
+        var check = new NodeRemovalCheck(ALPHA, true, false, ALL_REACHABLE, evacuated, false);
+        var vm = Samples.vmThatShouldRun();
+        var migrated =
+                new VmState.Running(
+                        vm.withTerminatingReplica(Samples.ALPHA_REPLICA), Samples.BETA_REPLICA);
+
+        assertThat(check.refusalReason(List.of(migrated)).orElseThrow())
+                .startsWith("alpha is still stopping or restarting web.");
+        assertThat(check.refusalReason(List.of(new VmState.Running(vm, Samples.BETA_REPLICA))))
+                .isEmpty();
+    }
+
+    @Test
+    void refusesWhileVmWaitsForMoreThanLeaseExpiry() {
+        var running = new VmState.Running(Samples.vmThatShouldRun(), Samples.ALPHA_REPLICA);
+        var failingOver =
+                (VmState.Present)
+                        Samples.afterOnBeta(
+                                running,
+                                new VmInput.ServerLost(
+                                        ALPHA, Samples.ALPHA_REPLICA.incarnation(), List.of()));
+
+        assertThat(
+                        fencedBy(Samples.LEASE_EXPIRY_PROOF)
+                                .refusalReason(List.of(failingOver))
+                                .orElseThrow())
+                .contains("may still be running web", "belay server confirm-off alpha");
+        assertThat(fencedBy(Samples.LEASE_EXPIRY_PROOF).refusalReason(List.of())).isEmpty();
+        assertThat(fencedBy(Samples.POWER_OFF_PROOF).refusalReason(List.of(failingOver))).isEmpty();
+    }
+
+    private static NodeRemovalCheck fencedBy(FencingProof proof) {
+        var server = ((ServerState.Live) LIVE_SERVER).server();
+        var fenced = new ServerState.Fenced(server, proof, FailureHistory.NONE);
+        return new NodeRemovalCheck(ALPHA, false, false, ALL_REACHABLE, fenced, false);
     }
 }

@@ -6,6 +6,7 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.input.FieldReader;
 import java.util.Comparator;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -22,6 +23,13 @@ public record NodeLookup(ClusterReader reader) {
                     "Specify a server. List servers: belay server list, or GET /api/v1/servers.");
         }
         return node;
+    }
+
+    /** An operator must still be able to confirm that such a server is off. */
+    Optional<NodeInfo> awaitedFormerServer(String name) {
+        return reader.awaitedFormerServers().stream()
+                .filter(server -> server.name().value().equals(name))
+                .findFirst();
     }
 
     NodeInfo node(String name) {

@@ -75,7 +75,9 @@ record ServerResource(
 
     private HttpResponse show(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        return api.respondWith(toView(new NodeLookup(api.reader()).node(name), Caller.of(request)));
+        var lookup = new NodeLookup(api.reader());
+        var node = lookup.awaitedFormerServer(name).orElseGet(() -> lookup.node(name));
+        return api.respondWith(toView(node, Caller.of(request)));
     }
 
     private HttpResponse endQuarantine(String name, HttpRequest request) {
@@ -109,7 +111,8 @@ record ServerResource(
 
     private HttpResponse confirmPoweredOff(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
-        var server = new NodeLookup(api.reader()).server(name);
+        var lookup = new NodeLookup(api.reader());
+        var server = lookup.awaitedFormerServer(name).orElseGet(() -> lookup.server(name));
         var confirmation =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),

@@ -160,6 +160,17 @@ class ServerApiTest {
     }
 
     @Test
+    void operatorCanConfirmPowerOffOfRemovedServerThatVmWaitsFor() {
+        node.cluster.isAlphaReachable = false;
+        node.cluster.isAlphaRemoved = true;
+
+        assertThat(node.get("/api/v1/servers/alpha").status()).isEqualTo(200);
+        assertProblem(node.post("/api/v1/servers/alpha/activate"), 404, "server-not-found");
+        assertThat(confirmOff("alpha", "{\"confirm\": \"alpha\"}").status()).isEqualTo(202);
+        assertThat(node.cluster.alphaState).isInstanceOf(ServerState.Fencing.class);
+    }
+
+    @Test
     void rejectsPowerOffConfirmationForRespondingServer() {
         assertProblem(
                 confirmOff("alpha", "{\"confirm\": \"alpha\"}"),

@@ -29,7 +29,6 @@ import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The state machine of a VM, as a pure function from a state and an input to a decision. {@link
@@ -209,9 +208,7 @@ public final class VmStateMachine {
                             false;
                 };
         return isRequested
-                || Stream.concat(
-                                ReplicaIds.all(state).stream(),
-                                state.vm().terminatingReplicas().stream())
+                || ReplicaIds.unfinished(state).stream()
                         .anyMatch(replicaId ->
                                 ReplicaIds.isHostedBy(
                                         replicaId, reserved.server(), reserved.incarnation()));

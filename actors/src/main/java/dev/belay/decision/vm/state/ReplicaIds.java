@@ -78,6 +78,12 @@ public final class ReplicaIds {
                 .toList();
     }
 
+    /** Returns the replicas whose end the VM must learn of, by a report or a fencing proof. */
+    public static List<ReplicaId> unfinished(Present state) {
+        return Stream.concat(all(state).stream(), state.vm().terminatingReplicas().stream())
+                .toList();
+    }
+
     /**
      * Returns whether the replica or mirror belongs to a running VM and is not being terminated.
      */

@@ -10,6 +10,7 @@ import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision.Accepted;
@@ -94,6 +95,20 @@ class MirrorTerminationTest {
     void failoverDoesNotWaitForMirrorToTerminate() {
         var failingOver = stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST);
         assertThat(stateAfter(failingOver, ONLY_BETA_UP, FENCE_PROVED))
+                .isNotInstanceOf(FailingOver.class);
+    }
+
+    /** This is what a VM hears about a removed server that never reported a replica's end. */
+    @Test
+    void leaseExpirySufficesAgainOnceServerOfDroppedReplicaIsFenced() {
+        var running =
+                new Running(vmThatShouldRun().withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
+        var betaLost = new VmInput.ServerLost(BETA, BETA_REPLICA.incarnation(), List.of());
+
+        var relieved = stateAfter(running, BOTH_SERVERS_UP, betaLost);
+
+        assertThat(stateAfter(running, ONLY_BETA_UP, FENCE_PROVED)).isInstanceOf(FailingOver.class);
+        assertThat(stateAfter(relieved, ONLY_BETA_UP, FENCE_PROVED))
                 .isNotInstanceOf(FailingOver.class);
     }
 }
