@@ -241,10 +241,12 @@ record ClusterDriver(Lab lab) {
 
     void awaitField(String vmName, String field, String pattern) {
         await().atMost(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(vm(vmName).required(field).asString("null"))
-                                .as(vmName)
-                                .containsPattern(pattern));
+                .untilAsserted(() -> {
+                    var vm = vm(vmName);
+                    // Some fields are omitted until their value is known.
+                    assertThat(vm.propertyNames()).as(vmName).contains(field);
+                    assertThat(vm.get(field).asString("null")).as(vmName).containsPattern(pattern);
+                });
     }
 
     /** Runs a command that must succeed, and returns its output. */
