@@ -31,6 +31,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.BiConsumer;
 
 /**
  * A test fixture for a VM that is replicated between two servers, {@code a} and {@code b}, which
@@ -156,6 +157,20 @@ final class PairLab implements AutoCloseable {
     CompletionStage<List<Timing>> startSync(
             QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         progressReports.clear();
+        return startSync(
+                primary,
+                primaryEpoch,
+                secondary,
+                secondaryEpoch,
+                (stage, percent) -> progressReports.add(stage + " " + percent));
+    }
+
+    CompletionStage<List<Timing>> startSync(
+            QemuLab primary,
+            int primaryEpoch,
+            QemuLab secondary,
+            int secondaryEpoch,
+            BiConsumer<SyncStage, Integer> onProgress) {
         var address =
                 QemuLab.awaitResult(
                         secondary
@@ -169,12 +184,7 @@ final class PairLab implements AutoCloseable {
                                         DiskHistory.HAS_RUN));
         return primary.hypervisor()
                 .pairs()
-                .sync(
-                        replicaId(primaryEpoch),
-                        replicaId(secondaryEpoch),
-                        address,
-                        (SyncStage stage, Integer percent) ->
-                                progressReports.add(stage + " " + percent));
+                .sync(replicaId(primaryEpoch), replicaId(secondaryEpoch), address, onProgress);
     }
 
     /** Gives the VM a shell and a second disk, /dev/vdb. */
@@ -295,6 +305,21 @@ final class PairLab implements AutoCloseable {
         Tool.run(
                 Duration.ofSeconds(30),
                 List.of("kill", "-" + signalName, Long.toString(process.pid())));
+    }
+
+    static int niceValue(ProcessHandle process) {
+        var command = List.of("ps", "-o", "ni=", "-p", Long.toString(process.pid()));
+        return Integer.parseInt(Tool.run(Duration.ofMinutes(1), command).output().strip());
+    }
+
+    /** Resumes a QEMU for which the work waits, and asserts its priority until the work is done. */
+    static void assertRaisesPriority(ProcessHandle stoppedQemu, CompletionStage<?> work) {
+        await().atMost(Duration.ofMinutes(1))
+                .pollInterval(Duration.ofMillis(10))
+                .until(() -> niceValue(stoppedQemu) < 0);
+        sendSignal(stoppedQemu, "CONT");
+        QemuLab.awaitResult(work);
+        assertThat(niceValue(stoppedQemu)).isZero();
     }
 
     /** Makes the guests' bridge unavailable until the returned handle is closed. */

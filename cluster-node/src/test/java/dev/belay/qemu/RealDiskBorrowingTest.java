@@ -73,6 +73,16 @@ class RealDiskBorrowingTest {
     }
 
     @Test
+    void qemuHasPriorityWhileItSwitchesDisks() throws Exception {
+        startMirrored();
+        var qemu = lab.qemuProcess(lab.a, 1);
+        PairLab.sendSignal(qemu, "STOP");
+
+        PairLab.assertRaisesPriority(
+                qemu, lab.a.hypervisor().pairs().borrowDisks(lab.replicaId(1), lab.replicaId(2)));
+    }
+
+    @Test
     void guestSurvivesLocalDiskFailureWithoutDataLoss() throws Exception {
         startMirrored();
         long acknowledgedWrites;

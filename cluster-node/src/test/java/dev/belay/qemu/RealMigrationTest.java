@@ -180,6 +180,26 @@ class RealMigrationTest {
     }
 
     @Test
+    void sourceHasPriorityWhileGuestIsPaused() throws Exception {
+        startWithDisk(DiskKind.SHARED);
+        var qemu = lab.qemuProcess(lab.a, 1);
+
+        var migration =
+                lab.startSync(
+                        lab.a,
+                        1,
+                        lab.b,
+                        2,
+                        (_, percent) -> {
+                            if (percent == 100) {
+                                PairLab.sendSignal(qemu, "STOP");
+                            }
+                        });
+
+        PairLab.assertRaisesPriority(qemu, migration);
+    }
+
+    @Test
     void migratesGuestWithoutDisks() throws Exception {
         lab.useSpec(
                 withDisks(lab.spec().withLevel(ProtectionLevel.RESTART), List.of()),

@@ -644,18 +644,18 @@ class RealPairTest {
             Thread.sleep(3000);
             assertThat(takeover).isNotDone();
             assertThat(diskClient.replyCount()).isBetween(repliesBefore, repliesBefore + 1);
-            assertThat(niceValue(lab.qemuProcess(lab.b, 2)))
+            assertThat(PairLab.niceValue(lab.qemuProcess(lab.b, 2)))
                     .as("QEMU's priority is raised during the takeover")
                     .isNegative();
-            assertThat(niceValue(storageDaemon))
+            assertThat(PairLab.niceValue(storageDaemon))
                     .as("the storage daemon's priority is raised too")
                     .isNegative();
             PairLab.sendSignal(storageDaemon, "CONT");
             printTiming("takeover on a disk that stalled for 3 s", awaitResult(takeover));
             diskClient.awaitMoreReplies(10);
             assertStandalone(lab.b, 2);
-            assertThat(niceValue(lab.qemuProcess(lab.b, 2))).isZero();
-            assertThat(niceValue(storageDaemon)).isZero();
+            assertThat(PairLab.niceValue(lab.qemuProcess(lab.b, 2))).isZero();
+            assertThat(PairLab.niceValue(storageDaemon)).isZero();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             assertThat(lab.storedLineCount())
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
@@ -783,12 +783,6 @@ class RealPairTest {
                 .filter(blockNode -> blockNode.at("/cache/no-flush").asBoolean())
                 .map(blockNode -> blockNode.path("node-name").asString())
                 .toList();
-    }
-
-    private static int niceValue(ProcessHandle process) {
-        var result =
-                Tool.run(TIMEOUT, List.of("ps", "-o", "ni=", "-p", Long.toString(process.pid())));
-        return Integer.parseInt(result.output().strip());
     }
 
     @Test
