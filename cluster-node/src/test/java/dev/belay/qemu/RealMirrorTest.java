@@ -9,6 +9,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.disk.DiskCopyInspection;
 import dev.belay.qemu.host.PairSettings;
@@ -29,6 +30,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -519,12 +521,16 @@ class RealMirrorTest {
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
             diskClient.awaitMoreReplies(5);
-            // A write waits for the mirror, so the rollback makes it fail.
-            PairLab.sendSignal(lab.replicaProcess(lab.b, 2, Role.STORAGE), "STOP");
             lab.a.simulateNodeRestart();
             // The node ended while its guest wrote to both copies, but before it saved that stage.
             var files = ReplicaFiles.of(lab.a.settings.runDir(), lab.spec().name(), new Epoch(1));
-            PairState.read(files).orElseThrow().withStage(PairState.Stage.SYNCING).write(files);
+            var state = PairState.read(files).orElseThrow();
+            state.withStage(PairState.Stage.SYNCING).write(files);
+            // A write waits for the mirror, so the rollback makes it fail.
+            PairLab.sendSignal(lab.replicaProcess(lab.b, 2, Role.STORAGE), "STOP");
+            Awaitility.await()
+                    .atMost(TIMEOUT)
+                    .until(() -> hasUnreadRequest(state.secondaryAddress().nbdPort()));
 
             awaitResult(lab.a.hypervisor().replicas().reattach());
 
@@ -534,6 +540,14 @@ class RealMirrorTest {
             assertThat(files.replicationMarker()).doesNotExist();
             assertThat(lab.a.events).noneMatch(ReplicaEvent.DiskFailed.class::isInstance);
         }
+    }
+
+    /** The first column is the number of bytes that the server has not read. */
+    private static boolean hasUnreadRequest(int port) {
+        return Tool.run(TIMEOUT, List.of("ss", "-Htn", "state", "established", "sport = :" + port))
+                .output()
+                .lines()
+                .anyMatch(line -> line.matches("[1-9]\\d* .*"));
     }
 
     @Test
