@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
 import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -21,27 +23,27 @@ class RemovedServerTest {
     private final ClusterDriver cluster = new ClusterDriver(lab);
 
     @Test
-    void vmFailsOverAgainAfterTheUpdate() {
+    void vmFailsOverAgainAfterTheUpdate() throws IOException {
         cluster.postServerAction("bravo", "/maintenance");
         var vm =
                 new MirroredVmDriver(cluster, "web", cluster.createVm("web", TestVm.Disk.MIRRORED));
-        var removed = lab.addServer();
-        cluster.awaitField("web", "protection", "^PROTECTED$");
-        assertThat(cluster.vm("web").path("secondary").asString()).isEqualTo(removed);
         builds.update("witness");
 
-        // The server is not fenced meanwhile, so nothing tells the VM that its mirror has ended.
-        var disarming = "{\"forSeconds\": 3600, \"reason\": \"test\"}";
-        assertThat(RawApi.call(lab, "POST", "/api/v1/disarm", disarming).status()).isEqualTo(200);
-        lab.cutPower(removed);
-        cluster.postServerAction(removed, "/maintenance");
+        // This build refuses the removal, until the operator follows its advice.
+        var confirmed = loseMirrorWithoutFencing();
+        cluster.belay(awaitRefusal(confirmed).replaceFirst(".*: belay ", ""));
         await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(callAbout(removed, "DELETE").errorText())
-                                .contains("still stopping or restarting web"));
+                .ignoreExceptions()
+                .until(() -> cluster.node(confirmed).path("state").asString().equals("fenced"));
+        await().atMost(ClusterDriver.TIMEOUT)
+                .until(() -> callAbout(confirmed, "DELETE").status() / 100 == 2);
+        lab.post("/api/v1/arm");
+
+        var removed = loseMirrorWithoutFencing();
+        awaitRefusal(removed);
         lab.removeServer(removed);
 
-        lab.servers().forEach(builds::update);
+        List.of("alpha", "bravo").forEach(builds::update);
         assertThat(callAbout(removed, "GET").status()).as("the VM still waits").isEqualTo(200);
         lab.post("/api/v1/arm");
         await().atMost(ClusterDriver.TIMEOUT)
@@ -49,6 +51,26 @@ class RemovedServerTest {
         cluster.postServerAction("bravo", "/activate");
         vm.awaitMirrored();
         vm.assertFailsOver(() -> lab.cutPower("alpha"));
+    }
+
+    /** Returns a new server, which is off. Nothing tells the VM that its mirror there has ended. */
+    private String loseMirrorWithoutFencing() {
+        var server = lab.addServer();
+        cluster.awaitField("web", "secondary", server);
+        cluster.awaitField("web", "protection", "^PROTECTED$");
+        var disarming = "{\"forSeconds\": 3600, \"reason\": \"test\"}";
+        assertThat(RawApi.call(lab, "POST", "/api/v1/disarm", disarming).status()).isEqualTo(200);
+        lab.cutPower(server);
+        cluster.postServerAction(server, "/maintenance");
+        return server;
+    }
+
+    private String awaitRefusal(String server) {
+        return await().atMost(ClusterDriver.TIMEOUT)
+                .until(
+                        () -> callAbout(server, "DELETE").body().path("detail").asString(""),
+                        refusal -> refusal.contains("may still have an instance of web"))
+                .replaceFirst("\\.$", "");
     }
 
     /** Asks the witness, which is the first node to have this build. */

@@ -2,10 +2,10 @@ package dev.belay.server;
 
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.Decision;
-import dev.belay.decision.Evidence;
 import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.RemovedServers;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerEventApplier;
@@ -225,11 +225,12 @@ public final class ServerEntity
                         .warn("cluster lease settings are not known yet: {}", cause.toString());
                 yield Effect().none();
             }
-            case DeliverInput(ServerInput.QueryIncarnationStatus(_, var incarnation))
-                    when state instanceof ServerState.Live
-                            && incarnation.equals(currentIncarnation)
-                            && environment.isRemoved(name) ->
-                    process(state, lossByRemoval());
+            case DeliverInput(var input) when environment.isRemoved(name) -> {
+                var loss =
+                        RemovedServers.lossShownBy(
+                                input, state, environment.isFailoverEnabled(), Instant.now());
+                yield process(state, loss.isPresent() ? loss.get() : input);
+            }
             case DeliverInput(ServerInput.VmRequest vmRequest) -> {
                 long now = System.nanoTime();
                 // One ProcessBatch message covers all queued requests. Resend it after an interval,
@@ -314,24 +315,6 @@ public final class ServerEntity
                 fencingMode(loss),
                 // The next sequence number serves as the ID of this suspected failure. It is
                 // unique, because every suspicion persists an event.
-                lastSequenceNumber(context) + 1);
-    }
-
-    /**
-     * No failure detector watches a removed server. A VM that still has a replica there would wait
-     * for its end forever, and accept no lease expiry as proof meanwhile (safety rule 14).
-     */
-    private ServerInput.Lost lossByRemoval() {
-        var evidence =
-                new Evidence(Instant.now(), "operator", name + " was removed from the cluster");
-        return new ServerInput.Lost(
-                currentIncarnation,
-                List.of(evidence),
-                1,
-                1,
-                environment.isFailoverEnabled(),
-                false,
-                ServerInput.FencingMode.IMMEDIATE,
                 lastSequenceNumber(context) + 1);
     }
 

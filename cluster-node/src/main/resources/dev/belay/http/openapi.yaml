@@ -1325,6 +1325,7 @@ paths:
       operationId: showServer
       x-role: viewer
       summary: Get a node
+      description: A server that has left the cluster is shown, without addresses, while a VM waits for it.
       responses:
         '200': {description: The node. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}

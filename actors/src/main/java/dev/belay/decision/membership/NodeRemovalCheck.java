@@ -102,6 +102,10 @@ public record NodeRemovalCheck(
             return Optional.empty();
         }
         return switch (state) {
+            case ServerState.Live _ when !isReachable ->
+                    Optional.of(
+                            "%1$s is not responding, and may still have an instance of %2$s. Wait until it is fenced. If that does not happen, for example while failover is disarmed, make sure that it is powered off and confirm that: belay server confirm-off %1$s --yes-i-checked"
+                                    .formatted(name, waiting));
             case ServerState.Live _ ->
                     Optional.of(
                             "%1$s is still stopping or restarting %2$s. Wait until it is evacuated: belay server maintenance %1$s"

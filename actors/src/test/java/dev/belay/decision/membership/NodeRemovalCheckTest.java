@@ -12,6 +12,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -67,12 +68,26 @@ class NodeRemovalCheckTest {
                 .contains("not been fenced");
     }
 
-    @Test
-    void waitsUntilSourceOfMigrationHasEnded() {
-        var evacuated =
+    private static NodeRemovalCheck inMaintenance(boolean isReachable) {
+        var state =
                 Samples.applyServerEvents(
                         LIVE_SERVER, List.of(new ServerEvent.MaintenanceBegan(Samples.NOW, false)));
-        var check = new NodeRemovalCheck(ALPHA, true, false, ALL_REACHABLE, evacuated, false);
+        return new NodeRemovalCheck(ALPHA, isReachable, false, ALL_REACHABLE, state, false);
+    }
+
+    @Test
+    void waitsForVmThatIsAboutToRestartThere() {
+        var backingOff =
+                new VmState.BackingOff(
+                        Samples.vmThatShouldRun(), Samples.ALPHA_REPLICA, Duration.ofSeconds(4));
+
+        assertThat(inMaintenance(true).refusalReason(List.of(backingOff)).orElseThrow())
+                .startsWith("alpha is still stopping or restarting web.");
+    }
+
+    @Test
+    void waitsUntilSourceOfMigrationHasEnded() {
+        var check = inMaintenance(true);
         var vm = Samples.vmThatShouldRun();
         var migrated =
                 new VmState.Running(
@@ -80,6 +95,8 @@ class NodeRemovalCheckTest {
 
         assertThat(check.refusalReason(List.of(migrated)).orElseThrow())
                 .startsWith("alpha is still stopping or restarting web.");
+        assertThat(inMaintenance(false).refusalReason(List.of(migrated)).orElseThrow())
+                .endsWith("belay server confirm-off alpha --yes-i-checked");
         assertThat(check.refusalReason(List.of(new VmState.Running(vm, Samples.BETA_REPLICA))))
                 .isEmpty();
     }

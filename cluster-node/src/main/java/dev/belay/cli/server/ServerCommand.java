@@ -265,6 +265,7 @@ public final class ServerCommand extends ApiCommand {
                 "Confirm that a server is powered off, so that its VMs fail over when its lease expires.",
                 "Check the machine itself first. If it is still running, its VMs will be stopped there.",
                 "A lockstep VM, or a VM whose only disk copy is there, can run without a lease. For these, confirm again once the server is fenced.",
+                "A server that has left the cluster is accepted while a VM waits for it.",
                 "WARNING: Belay then relies on your confirmation alone. If you are wrong, such a VM may run twice (split brain)."
             })
     int confirmOff(
