@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The last release removes a server although a VM still waits for its instance there to end. */
+/**
+ * Release 0.4.0 removes a server although a VM still waits for its instance there to end. Once a
+ * later release is the last, this test needs a recording of that state instead.
+ */
 @Tag("update")
 class RemovedServerTest {
     @RegisterExtension
@@ -39,6 +42,23 @@ class RemovedServerTest {
                 .until(() -> callAbout(confirmed, "DELETE").status() / 100 == 2);
         lab.post("/api/v1/arm");
 
+        // The confirmation also works after the last release has removed the server.
+        var former = loseMirrorWithoutFencing();
+        awaitRefusal(former);
+        lab.removeServer(former);
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(callAbout(former, "GET").body().path("explanation").asString(""))
+                                .startsWith("It has left the cluster")
+                                .doesNotContain("activate"));
+        var path = "/api/v1/servers/%s/confirm-off".formatted(former);
+        var confirmation = "{\"confirm\": \"%s\"}".formatted(former);
+        assertThat(RawApi.call(lab.apiUri("witness"), "POST", path, confirmation).status())
+                .isEqualTo(202);
+        awaitForgotten(former);
+        lab.post("/api/v1/arm");
+
+        // Without a confirmation, the updated cluster fences the server by itself.
         var removed = loseMirrorWithoutFencing();
         awaitRefusal(removed);
         lab.removeServer(removed);
@@ -46,8 +66,7 @@ class RemovedServerTest {
         List.of("alpha", "bravo").forEach(builds::update);
         assertThat(callAbout(removed, "GET").status()).as("the VM still waits").isEqualTo(200);
         lab.post("/api/v1/arm");
-        await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> callAbout(removed, "GET").status() == 404);
+        awaitForgotten(removed);
         cluster.postServerAction("bravo", "/activate");
         vm.awaitMirrored();
         vm.assertFailsOver(() -> lab.cutPower("alpha"));
@@ -63,6 +82,10 @@ class RemovedServerTest {
         lab.cutPower(server);
         cluster.postServerAction(server, "/maintenance");
         return server;
+    }
+
+    private void awaitForgotten(String server) {
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> callAbout(server, "GET").status() == 404);
     }
 
     private String awaitRefusal(String server) {

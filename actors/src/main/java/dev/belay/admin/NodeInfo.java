@@ -40,6 +40,11 @@ public record NodeInfo(
         Optional<Boolean> allowsAnonymousAccess,
         List<ServerName> cutOffFrom,
         Optional<String> fenceAgentError) {
+    /** Such a server is described only while a VM waits for it. */
+    public boolean hasLeftCluster() {
+        return address.isEmpty();
+    }
+
     public NodeInfo withVms(List<VmName> newVms) {
         return new NodeInfo(
                 name,

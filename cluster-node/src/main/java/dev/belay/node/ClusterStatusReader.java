@@ -29,7 +29,6 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.StatusSources;
 import dev.belay.feature.upgrade.LowestVersionGate;
 import dev.belay.fencing.FenceAgentMonitor;
-import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskSpec;
@@ -134,8 +133,7 @@ record ClusterStatusReader(
     @Override
     public List<NodeInfo> awaitedFormerServers() {
         return model.activeVms().values().stream()
-                .flatMap(vm -> ReplicaIds.unfinished(vm).stream())
-                .map(ReplicaId::server)
+                .flatMap(ReplicaIds::awaitedServers)
                 .distinct()
                 .filter(name -> settings.nodeDirectory().node(name).isEmpty())
                 .map(name -> nodeInfo(nodeOrFormerServer(name), model.server(name)))

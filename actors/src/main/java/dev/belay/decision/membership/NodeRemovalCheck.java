@@ -6,7 +6,6 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.SiteRights;
-import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
 import java.util.Collection;
@@ -94,7 +93,8 @@ public record NodeRemovalCheck(
     private Optional<String> waitingVmsRefusal(Collection<Present> vmStates) {
         var waiting =
                 vmStates.stream()
-                        .filter(this::dependsOnServer)
+                        .filter(vmState ->
+                                ReplicaIds.awaitedServers(vmState).anyMatch(name::equals))
                         .map(vmState -> vmState.name().value())
                         .sorted()
                         .collect(Collectors.joining(", "));
@@ -116,11 +116,5 @@ public record NodeRemovalCheck(
                                     .formatted(name, waiting));
             default -> Optional.empty();
         };
-    }
-
-    private boolean dependsOnServer(Present vmState) {
-        return ReplicaIds.unfinished(vmState).stream().anyMatch(id -> id.server().equals(name))
-                || (vmState instanceof VmState.BackingOff backingOff
-                        && backingOff.lastReplicaId().server().equals(name));
     }
 }

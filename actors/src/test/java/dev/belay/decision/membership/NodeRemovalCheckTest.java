@@ -86,6 +86,20 @@ class NodeRemovalCheckTest {
     }
 
     @Test
+    void waitsForMirrorOfVmThatIsFailingOver() {
+        var vm = Samples.vmThatShouldRun().withMirror(Samples.ALPHA_REPLICA);
+        var betaLost =
+                new VmInput.ServerLost(Samples.BETA, Samples.BETA_REPLICA.incarnation(), List.of());
+        var failingOver =
+                (VmState.FailingOver)
+                        Samples.afterOnBeta(
+                                new VmState.Running(vm, Samples.BETA_REPLICA), betaLost);
+
+        assertThat(inMaintenance(false).refusalReason(List.of(failingOver)).orElseThrow())
+                .contains("may still have an instance of web");
+    }
+
+    @Test
     void waitsUntilSourceOfMigrationHasEnded() {
         var check = inMaintenance(true);
         var vm = Samples.vmThatShouldRun();

@@ -76,6 +76,9 @@ public record NodeView(
         @WireName("needed") boolean neededForQuorum,
         Optional<Boolean> lockstepSecureBoot) {
 
+    private static final String FORMER_SERVER =
+            "It has left the cluster, and is shown only while a VM waits for it. Belay cannot tell whether it is running.";
+
     static NodeView of(
             NodeInfo node,
             List<VmName> secondaries,
@@ -111,7 +114,7 @@ public record NodeView(
                 node.vms(),
                 secondaries,
                 maintenance,
-                describeState(node, disarmPeriod)
+                (node.hasLeftCluster() ? FORMER_SERVER : describeState(node, disarmPeriod))
                         + describeLostConnections(node)
                         + describeClockSkew(node)
                         + quorum.quorumLossWarning(node.name())

@@ -215,6 +215,7 @@ record ServerResource(
                 node.withVms(node.vms().stream().filter(caller::canAccess).toList()),
                 vmsWithSecondaryOn(node).stream().filter(caller::canAccess).toList(),
                 MaintenanceView.of(node, api.reader())
+                        .filter(_ -> !node.hasLeftCluster())
                         .map(maintenance -> maintenance.filterFor(caller)),
                 api.reader().cluster().disarmPeriod(),
                 api.reader().view().quorum());

@@ -316,10 +316,10 @@ public final class VmRecovery {
     }
 
     /**
-     * Restarts the VM on the same server, except in three cases. (1) The server is fenced, is
-     * suspected to be down, or has a new incarnation (generation number). (2) Its disk copies are
-     * outdated, or worse than another server's. (3) It is in maintenance or unhealthy, and another
-     * suitable server has capacity.
+     * Restarts the VM on the same server, except in three cases. (1) The server is removed, is
+     * fenced, is suspected to be down, or has a new incarnation (generation number). (2) Its disk
+     * copies are outdated, or worse than another server's. (3) It is in maintenance or unhealthy,
+     * and another suitable server has capacity.
      */
     private static VmDecisionBuilder restartInPlaceIfPossible(
             VmDecisionBuilder builder, ReplicaId lastReplicaId) {
@@ -327,11 +327,10 @@ public final class VmRecovery {
                 builder.view()
                         .server(lastReplicaId.server())
                         .filter(server ->
-                                !server.live()
-                                        || server.suspect()
-                                        || !server.incarnation()
-                                                .equals(lastReplicaId.incarnation()))
-                        .isPresent();
+                                server.live()
+                                        && !server.suspect()
+                                        && server.incarnation().equals(lastReplicaId.incarnation()))
+                        .isEmpty();
         if (isServerUnusable) {
             return VmPlacement.placeOrStop(builder, List.of());
         }

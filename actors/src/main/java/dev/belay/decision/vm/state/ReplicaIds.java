@@ -84,6 +84,15 @@ public final class ReplicaIds {
                 .toList();
     }
 
+    /** Returns the servers that the VM still expects to hear from, or to be fenced. */
+    public static Stream<ServerName> awaitedServers(Present state) {
+        var last =
+                state instanceof BackingOff s ? List.of(s.lastReplicaId()) : List.<ReplicaId>of();
+        return Stream.of(unfinished(state), state.vm().mirror().stream().toList(), last)
+                .flatMap(List::stream)
+                .map(ReplicaId::server);
+    }
+
     /**
      * Returns whether the replica or mirror belongs to a running VM and is not being terminated.
      */
