@@ -206,7 +206,7 @@ public final class ClusterCommand extends ApiCommand {
         throw new CliException(
                 "Not all nodes have switched after %s. %s."
                         .formatted(elapsedText, describeProgress(state)),
-                "The nodes keep retrying. On the remaining nodes, check journalctl -u belay-node and run belay doctor.");
+                "The nodes keep retrying. Each needs wg and WireGuard. On the remaining nodes, run belay doctor, which checks both, and see journalctl -u belay-node.");
     }
 
     private static List<String> nodeNames(JsonNode state, Predicate<JsonNode> filter) {

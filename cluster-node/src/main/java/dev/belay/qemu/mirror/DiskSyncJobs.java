@@ -509,7 +509,7 @@ public final class DiskSyncJobs {
                     .isSnapshotIntact()) {
                 throw syncFailure(
                         diskIndex,
-                        "the other server failed to store a block's old data before the guest overwrote it");
+                        "either the VM's own copy cannot be read, or the other server failed to store a block's old data before the guest overwrote it");
             }
             qmp.run("job-finalize", resyncJobArguments(diskIndex));
         }
