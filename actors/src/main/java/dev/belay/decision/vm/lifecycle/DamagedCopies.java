@@ -4,6 +4,8 @@ import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
+import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -35,14 +37,39 @@ final class DamagedCopies {
         if (builder.state() instanceof Syncing syncing) {
             return vm.diskLender().isEmpty() ? abortIfDamaged(builder, syncing) : builder;
         }
-        var loser = ReplicaIds.syncedPair(builder.state()).flatMap(pair -> loserOf(vm, pair));
-        if (loser.isEmpty()) {
-            return builder;
-        }
-        var reason = reason(vm, loser.get());
+        return ReplicaIds.syncedPair(builder.state())
+                .map(pair ->
+                        loserOf(vm, pair)
+                                .map(loser -> leave(builder, loser, reason(vm, loser)))
+                                .orElseGet(() -> leavePeerOnFailedDisk(builder, pair)))
+                .orElse(builder);
+    }
+
+    /**
+     * An idle guest makes no write that would fail there. Its peer would count as protection, and
+     * keep files open that stay unusable after the disk is repaired.
+     */
+    private static VmDecisionBuilder leavePeerOnFailedDisk(
+            VmDecisionBuilder builder, ReplicaIds.Pair pair) {
+        var server = pair.peer().server();
+        boolean isPrimarySound =
+                verdictOf(builder.vm(), pair.primary()) == CopyVerdict.SOUND
+                        && EvacuationPolicy.failedDisk(pair.primary().server(), builder.view())
+                                .isEmpty();
+        return EvacuationPolicy.failedDisk(server, builder.view())
+                .filter(_ -> isPrimarySound)
+                .map(disk ->
+                        "on server %s, %s"
+                                .formatted(server, ServerExplanation.unhealthyReason(disk)))
+                .map(reason -> leave(builder, pair.peer(), reason))
+                .orElse(builder);
+    }
+
+    private static VmDecisionBuilder leave(
+            VmDecisionBuilder builder, ReplicaId loser, String reason) {
         return switch (builder.state()) {
-            case Lockstep lockstep -> split(builder, lockstep, loser.get(), reason);
-            case Running running when loser.get().equals(running.replicaId()) ->
+            case Lockstep lockstep -> split(builder, lockstep, loser, reason);
+            case Running running when loser.equals(running.replicaId()) ->
                     leaveOwnCopy(builder, running, reason);
             case Running running -> VmMirror.dropMirrorIfSafe(builder, running, reason);
             default -> builder;

@@ -172,11 +172,7 @@ final class VmSolo {
     }
 
     private static boolean hasFailedDisk(ReplicaId replicaId, VmDecisionContext context) {
-        return context.view()
-                .server(replicaId.server())
-                .flatMap(server -> server.worstUnhealthyComponent(Component.Kind.DISK))
-                .filter(disk -> disk.health() == Component.Health.FAILED)
-                .isPresent();
+        return EvacuationPolicy.failedDisk(replicaId.server(), context.view()).isPresent();
     }
 
     private static boolean isCurrentPair(Lockstep state, ReplicaId replica, ReplicaId peer) {
@@ -229,11 +225,20 @@ final class VmSolo {
     }
 
     /**
-     * Lets the winner continue alone for a planned reason. Nothing has failed, so the VM's failover
-     * count is unchanged.
+     * Lets the winner continue alone for a planned reason. The VM's failover count is unchanged,
+     * unless the guest leaves a component that has failed, which its clients may have noticed.
      */
     private static VmDecisionBuilder plannedFailover(
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
+        boolean leavesFailedComponent =
+                winner.equals(state.secondary())
+                        && context.view()
+                                .worstUnhealthyComponent(state.primary().server(), state.spec())
+                                .filter(part -> part.health() == Component.Health.FAILED)
+                                .isPresent();
+        if (leavesFailedComponent) {
+            return failover(state, context, winner, reason);
+        }
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
         return goSolo(builder.addFailoverStep(reason), winner, loserOf(state, winner), reason);
@@ -559,7 +564,8 @@ final class VmSolo {
                     Optional.of("guest kernel panic");
             case VmInput.DiskFailed(var failed, var disk, var reason)
                     when failed.equals(replicaId) ->
-                    Optional.of("disk %s failed: %s".formatted(disk, reason));
+                    Optional.of(
+                            "disk %s failed on %s: %s".formatted(disk, failed.server(), reason));
             case VmInput.ReplicaHung(var hung, var reason) when hung.equals(replicaId) ->
                     Optional.of(reason);
             default ->

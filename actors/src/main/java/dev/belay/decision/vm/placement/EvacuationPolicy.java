@@ -30,7 +30,8 @@ import java.util.Optional;
  *
  * <p>An unhealthy component never causes a restart, or a migration to an equally unhealthy server.
  * A secondary or disk mirror on an unhealthy server is kept, because it is better than no
- * redundancy. VMs do not migrate back when the component recovers.
+ * redundancy, unless that server's storage has failed. VMs do not migrate back when the component
+ * recovers.
  *
  * <p>Maintenance and health are read from the {@link ClusterView}. A stale view can cause a
  * needless or delayed migration, but never makes a VM run twice.
@@ -86,6 +87,13 @@ public final class EvacuationPolicy {
                         serverView
                                 .worstUnhealthyComponent(Kind.DISK)
                                 .or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
+    }
+
+    /** Returns the server's disk storage if it cannot be written. */
+    public static Optional<Component> failedDisk(ServerName server, ClusterView view) {
+        return view.server(server)
+                .flatMap(serverView -> serverView.worstUnhealthyComponent(Kind.DISK))
+                .filter(disk -> disk.health() == Component.Health.FAILED);
     }
 
     public static boolean isReadyToMigrate(Vm vm, ReplicaId replicaId, ClusterView view) {

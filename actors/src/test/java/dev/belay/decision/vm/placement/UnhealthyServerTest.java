@@ -384,6 +384,44 @@ class UnhealthyServerTest {
                 .isEqualTo(ALPHA_REPLICA);
     }
 
+    @Test
+    void idleVmLeavesPeerWhoseDiskHasFailed() {
+        var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
+        var alpha = upServer(ALPHA, INCARNATION_2, 8192);
+        var beta = withComponents(HEALTHY_BETA, failedDisk);
+        var mirrored =
+                new Running(
+                        Vm.create(Samples.MIRROR_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                                .withGrantedEpoch(EPOCH_8)
+                                .withUpToDateDisksOn(ALPHA, BETA)
+                                .withMirror(BETA_REPLICA),
+                        ALPHA_REPLICA);
+
+        for (var pair : List.of(mirrored, LOCKSTEP)) {
+            assertThat(stateAfter(pair, context(alpha, beta), TICK))
+                    .isInstanceOfSatisfying(
+                            GoingSolo.class,
+                            s -> assertThat(s.vm().upToDateServers()).containsExactly(ALPHA));
+            var bothFailed = context(withComponents(alpha, failedDisk), beta);
+            assertThat(VmStateMachine.decide(pair, bothFailed, TICK))
+                    .as("neither copy is the better one")
+                    .isInstanceOf(Ignored.class);
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"DEGRADED", "FAILED"})
+    void handOverCountsAsFailoverOnlyIfComponentHasFailed(Health health) {
+        var disk = new Component(Kind.DISK, "/srv", health, "not responding");
+        var context =
+                context(withComponents(upServer(ALPHA, INCARNATION_2, 8192), disk), HEALTHY_BETA);
+        var ready = new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, false);
+
+        var failover = ((GoingSolo) stateAfter(LOCKSTEP, context, ready)).vm().failover();
+
+        assertThat(failover.orElseThrow().isPlanned()).isEqualTo(health == Health.DEGRADED);
+    }
+
     private static ReplicaId winnerAfter(VmDecisionContext context, VmInput request) {
         return ((VmState.GoingSolo) stateAfter(LOCKSTEP, context, request)).winner();
     }
