@@ -47,14 +47,15 @@ final class DamagedCopies {
 
     /**
      * An idle guest makes no write that would fail there. Its peer would count as protection, and
-     * keep files open that stay unusable after the disk is repaired.
+     * keep files open that stay unusable after the disk is repaired. A disk on probation therefore
+     * counts as failed too.
      */
     private static VmDecisionBuilder leavePeerOnFailedDisk(
             VmDecisionBuilder builder, ReplicaIds.Pair pair) {
         var server = pair.peer().server();
         boolean isPrimarySound =
                 verdictOf(builder.vm(), pair.primary()) == CopyVerdict.SOUND
-                        && EvacuationPolicy.failedDisk(pair.primary().server(), builder.view())
+                        && EvacuationPolicy.unhealthyDisk(pair.primary().server(), builder.view())
                                 .isEmpty();
         return EvacuationPolicy.failedDisk(server, builder.view())
                 .filter(_ -> isPrimarySound)

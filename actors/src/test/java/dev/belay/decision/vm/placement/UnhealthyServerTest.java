@@ -406,6 +406,12 @@ class UnhealthyServerTest {
             assertThat(VmStateMachine.decide(pair, bothFailed, TICK))
                     .as("neither copy is the better one")
                     .isInstanceOf(Ignored.class);
+            var badDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
+            assertThat(
+                            VmStateMachine.decide(
+                                    pair, context(withComponents(alpha, badDrive), beta), TICK))
+                    .as("the peer may still serve the sectors that the VM's drive loses")
+                    .isInstanceOf(Ignored.class);
         }
     }
 
