@@ -29,6 +29,7 @@ import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.replica.BusyGuestException;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -324,6 +325,7 @@ final class PairSyncManager {
         sync.throwIfAborted();
         replica.watchdogs().extendDeadline(leaseDeadlineLookup.applyAsLong(sync.primary));
         var state = new PairState(PairState.Stage.SYNCING, sync.secondary, address);
+        Files.write(replica.files().copyingMarker(), new byte[0]);
         state.write(replica.files());
         var member = pairs.register(replica, state);
         Runnable abortCheck =

@@ -526,6 +526,7 @@ class RealMirrorTest {
             var files = ReplicaFiles.of(lab.a.settings.runDir(), lab.spec().name(), new Epoch(1));
             var state = PairState.read(files).orElseThrow();
             state.withStage(PairState.Stage.SYNCING).write(files);
+            assertThat(files.copyingMarker()).as("as release 0.4.0 leaves it").doesNotExist();
             // A write waits for the mirror, so the rollback makes it fail.
             PairLab.sendSignal(lab.replicaProcess(lab.b, 2, Role.STORAGE), "STOP");
             Awaitility.await()
@@ -537,7 +538,6 @@ class RealMirrorTest {
             Awaitility.await().atMost(TIMEOUT).until(() -> PairState.read(files).isEmpty());
             diskClient.awaitMoreReplies(50);
             assertStandalone();
-            assertThat(files.replicationMarker()).doesNotExist();
             assertThat(lab.a.events).noneMatch(ReplicaEvent.DiskFailed.class::isInstance);
         }
     }

@@ -47,7 +47,7 @@ public final class PairEventHandler implements PairListener {
     PairEventHandler(PairMember member, PeerLossHandler peerLossHandler) {
         this.member = member;
         this.peerLossHandler = peerLossHandler;
-        this.replicationStarting = Files.exists(member.replica().files().replicationMarker());
+        this.replicationStarting = Files.notExists(member.replica().files().copyingMarker());
     }
 
     /**
@@ -56,7 +56,7 @@ public final class PairEventHandler implements PairListener {
      */
     public void onReplicationStarting() {
         try {
-            Files.write(member.replica().files().replicationMarker(), new byte[0]);
+            Files.deleteIfExists(member.replica().files().copyingMarker());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

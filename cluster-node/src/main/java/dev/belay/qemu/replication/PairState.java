@@ -154,7 +154,7 @@ public record PairState(
     }
 
     public static void delete(ReplicaFiles files) throws IOException {
-        Files.deleteIfExists(files.replicationMarker());
         Files.deleteIfExists(files.pairStateFile());
+        Files.deleteIfExists(files.copyingMarker());
     }
 }

@@ -121,9 +121,12 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("created-" + disk);
     }
 
-    /** Returns the marker that exists from the moment when a guest may write to its peer. */
-    public Path replicationMarker() {
-        return dir.resolve("replicating");
+    /**
+     * Returns the marker that exists while a sync's guest cannot be writing to its peer yet.
+     * Release 0.4.0 writes none, so its absence must be the cautious case.
+     */
+    public Path copyingMarker() {
+        return dir.resolve("copying");
     }
 
     public Path peerLostMarker(Epoch peerEpoch) {
