@@ -87,7 +87,8 @@ public final class VmExplanation {
         var protection = failoverProtection(state, view);
         return protection == Protection.PROTECTED
                         && (!describeProblem(state).isEmpty()
-                                || CopyExplanation.lostCopyInUse(state).isPresent())
+                                || CopyExplanation.lostCopyInUse(state).isPresent()
+                                || !describeFailedPeerDisk(state, view).isEmpty())
                 ? Protection.DEGRADED
                 : protection;
     }
@@ -166,6 +167,7 @@ public final class VmExplanation {
                         + CopyExplanation.lostCopyInUse(state)
                                 .map(copy -> " " + CopyExplanation.describe(copy))
                                 .orElse("")
+                        + describeFailedPeerDisk(state, view)
                         + describeUnhealthyServer(state, view)
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
@@ -178,6 +180,15 @@ public final class VmExplanation {
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
+    }
+
+    /** Such a peer is kept only while the VM's own disk or copy is faulty too. */
+    private static String describeFailedPeerDisk(VmState state, ClusterView view) {
+        return ReplicaIds.syncedPair(state)
+                .map(pair -> pair.peer().server())
+                .filter(server -> EvacuationPolicy.failedDisk(server, view).isPresent())
+                .map(" The disk of its second copy, on server %s, has failed."::formatted)
+                .orElse("");
     }
 
     private static String describeStorageHazard(VmState state) {

@@ -91,6 +91,13 @@ class UnhealthyServerTest {
                     BETA_REPLICA,
                     SyncStage.MIGRATION,
                     40);
+    private static final Running MIRRORED =
+            new Running(
+                    Vm.create(Samples.MIRROR_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                            .withGrantedEpoch(EPOCH_8)
+                            .withUpToDateDisksOn(ALPHA, BETA)
+                            .withMirror(BETA_REPLICA),
+                    ALPHA_REPLICA);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
                     lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
@@ -299,13 +306,6 @@ class UnhealthyServerTest {
      */
     @Test
     void migratesToMirrorServerBeforeLocalDriveFails() {
-        var mirrored =
-                new Running(
-                        Vm.create(Samples.MIRROR_SPEC, DesiredState.RUNNING, Epoch.NONE)
-                                .withGrantedEpoch(EPOCH_8)
-                                .withUpToDateDisksOn(ALPHA, BETA)
-                                .withMirror(BETA_REPLICA),
-                        ALPHA_REPLICA);
         var degradedDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
         var context =
                 context(
@@ -313,7 +313,7 @@ class UnhealthyServerTest {
                                 upServer(ALPHA, INCARNATION_2, 8192), degradedDrive, FAILED_MEMORY),
                         HEALTHY_BETA);
 
-        var pairing = (Pairing) stateAfter(mirrored, context, TICK);
+        var pairing = (Pairing) stateAfter(MIRRORED, context, TICK);
         assertThat(pairing.vm().upToDateServers())
                 .as("both copies are still up to date")
                 .containsExactly(ALPHA, BETA);
@@ -336,11 +336,11 @@ class UnhealthyServerTest {
                 context(
                         withComponents(upServer(ALPHA, INCARNATION_2, 8192), degradedDrive),
                         withComponents(HEALTHY_BETA, degradedDrive));
-        assertThat(VmStateMachine.decide(mirrored, bothDrivesDegraded, TICK))
+        assertThat(VmStateMachine.decide(MIRRORED, bothDrivesDegraded, TICK))
                 .isInstanceOf(Ignored.class);
-        assertThat(stateAfter(mirrored, ONLY_BETA_HEALTHY, TICK))
+        assertThat(stateAfter(MIRRORED, ONLY_BETA_HEALTHY, TICK))
                 .as("alpha's drive is healthy")
-                .isNotEqualTo(mirrored);
+                .isNotEqualTo(MIRRORED);
     }
 
     /**
@@ -389,15 +389,8 @@ class UnhealthyServerTest {
         var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
         var alpha = upServer(ALPHA, INCARNATION_2, 8192);
         var beta = withComponents(HEALTHY_BETA, failedDisk);
-        var mirrored =
-                new Running(
-                        Vm.create(Samples.MIRROR_SPEC, DesiredState.RUNNING, Epoch.NONE)
-                                .withGrantedEpoch(EPOCH_8)
-                                .withUpToDateDisksOn(ALPHA, BETA)
-                                .withMirror(BETA_REPLICA),
-                        ALPHA_REPLICA);
 
-        for (var pair : List.of(mirrored, LOCKSTEP)) {
+        for (var pair : List.of(MIRRORED, LOCKSTEP)) {
             assertThat(stateAfter(pair, context(alpha, beta), TICK))
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
@@ -406,6 +399,10 @@ class UnhealthyServerTest {
             assertThat(VmStateMachine.decide(pair, bothFailed, TICK))
                     .as("neither copy is the better one")
                     .isInstanceOf(Ignored.class);
+            assertThat(VmExplanation.protection(pair, bothFailed.view()))
+                    .isEqualTo(VmExplanation.Protection.DEGRADED);
+            assertThat(VmExplanation.of(pair, bothFailed.view()))
+                    .contains("second copy, on server beta, has failed");
             var badDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
             assertThat(
                             VmStateMachine.decide(
