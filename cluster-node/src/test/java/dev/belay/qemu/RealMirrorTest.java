@@ -521,6 +521,10 @@ class RealMirrorTest {
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
             diskClient.awaitMoreReplies(5);
+            // The pause drains the guest's requests, so the mirror stops before it reads the next.
+            lab.qmp(lab.a, 1).run("stop");
+            PairLab.sendSignal(lab.replicaProcess(lab.b, 2, Role.STORAGE), "STOP");
+            lab.qmp(lab.a, 1).run("cont");
             lab.a.simulateNodeRestart();
             // The node ended while its guest wrote to both copies, but before it saved that stage.
             var files = ReplicaFiles.of(lab.a.settings.runDir(), lab.spec().name(), new Epoch(1));
@@ -528,7 +532,6 @@ class RealMirrorTest {
             state.withStage(PairState.Stage.SYNCING).write(files);
             assertThat(files.copyingMarker()).as("as release 0.4.0 leaves it").doesNotExist();
             // A write waits for the mirror, so the rollback makes it fail.
-            PairLab.sendSignal(lab.replicaProcess(lab.b, 2, Role.STORAGE), "STOP");
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> hasUnreadRequest(state.secondaryAddress().nbdPort()));
