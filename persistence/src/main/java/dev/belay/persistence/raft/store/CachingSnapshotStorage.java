@@ -1,5 +1,7 @@
 package dev.belay.persistence.raft.store;
 
+import java.io.IOException;
+import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.jspecify.annotations.Nullable;
@@ -12,6 +14,27 @@ import org.jspecify.annotations.Nullable;
 public final class CachingSnapshotStorage extends SimpleStateMachineStorage {
     private volatile boolean isCached;
     private volatile @Nullable SingleFileSnapshotInfo latestSnapshot;
+    private volatile boolean isWriting;
+
+    boolean isWriting() {
+        return isWriting;
+    }
+
+    /** Only the thread that applies entries may begin a write, because it also runs the cleanup. */
+    void setWriting(boolean isWriting) {
+        this.isWriting = isWriting;
+    }
+
+    /**
+     * Ratis deletes every checksum that has no snapshot, but a new snapshot's checksum is written
+     * first. Ratis calls this again once that snapshot is registered.
+     */
+    @Override
+    public void cleanupOldSnapshots(SnapshotRetentionPolicy policy) throws IOException {
+        if (!isWriting) {
+            super.cleanupOldSnapshots(policy);
+        }
+    }
 
     @Override
     public @Nullable SingleFileSnapshotInfo getLatestSnapshot() {

@@ -13,7 +13,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.FileInfo;
-import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.apache.ratis.util.MD5FileUtil;
 import org.h2.mvstore.MVStoreException;
@@ -29,20 +28,19 @@ public final class SnapshotExport implements AutoCloseable {
     private static final Duration RETRY_DELAY = Duration.ofSeconds(30);
     private static final Duration VERIFICATION_INTERVAL = Duration.ofMinutes(10);
 
-    private final SimpleStateMachineStorage storage;
+    private final CachingSnapshotStorage storage;
     private final SpareSnapshot spare;
     private final ExecutorService worker =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().name("journal-snapshot").daemon().factory());
     private final Consumer<MVStoreException> onCorruption;
-    private boolean running;
     private TimeMark nextAttemptAt = TimeMark.now();
     private @Nullable SingleFileSnapshotInfo finishedSnapshot;
     private TimeMark nextVerificationAt = TimeMark.now();
     private volatile boolean isSnapshotDamaged;
 
     public SnapshotExport(
-            SimpleStateMachineStorage storage,
+            CachingSnapshotStorage storage,
             SpareSnapshot spare,
             Consumer<MVStoreException> onCorruption) {
         this.storage = storage;
@@ -74,7 +72,7 @@ public final class SnapshotExport implements AutoCloseable {
 
     /** A finished snapshot must be registered first, because a scrub belongs to one snapshot. */
     public synchronized boolean canStart() {
-        return !running && finishedSnapshot == null && nextAttemptAt.hasPassed();
+        return !storage.isWriting() && finishedSnapshot == null && nextAttemptAt.hasPassed();
     }
 
     /**
@@ -84,7 +82,7 @@ public final class SnapshotExport implements AutoCloseable {
      */
     public synchronized void start(
             JournalStore.View storeView, TermIndex termIndex, Optional<Path> newStore) {
-        running = true;
+        storage.setWriting(true);
         worker.execute(() -> run(storeView, termIndex, newStore));
     }
 
@@ -114,7 +112,7 @@ public final class SnapshotExport implements AutoCloseable {
         }
         synchronized (this) {
             finishedSnapshot = snapshot.orElse(null);
-            running = false;
+            storage.setWriting(false);
             // Back off after a failure. Otherwise, a full disk would cause another attempt for
             // every new log entry.
             nextAttemptAt = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
