@@ -2,7 +2,6 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Decision.conflict;
 
-import dev.belay.decision.Component;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
@@ -82,12 +81,7 @@ final class VmSolo {
                             && !isOnlySecondaryDamaged(state)
                             && ServerEligibility.canContinueWithoutPeer(
                                     context.view(), secondary) ->
-                    plannedFailover(
-                                    state,
-                                    context,
-                                    secondary,
-                                    handOverReason(state, context, userRequested))
-                            .build();
+                    handOver(state, context, userRequested).build();
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(state.secondary().epoch())
                             && state.vm().pairingAttempts().failures() > 0 ->
@@ -225,20 +219,11 @@ final class VmSolo {
     }
 
     /**
-     * Lets the winner continue alone for a planned reason. The VM's failover count is unchanged,
-     * unless the guest leaves a component that has failed, which its clients may have noticed.
+     * Lets the winner continue alone for a planned reason. Nothing has failed, so the VM's failover
+     * count is unchanged.
      */
     private static VmDecisionBuilder plannedFailover(
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
-        boolean leavesFailedComponent =
-                winner.equals(state.secondary())
-                        && context.view()
-                                .worstUnhealthyComponent(state.primary().server(), state.spec())
-                                .filter(part -> part.health() == Component.Health.FAILED)
-                                .isPresent();
-        if (leavesFailedComponent) {
-            return failover(state, context, winner, reason);
-        }
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
         return goSolo(builder.addFailoverStep(reason), winner, loserOf(state, winner), reason);
@@ -333,19 +318,20 @@ final class VmSolo {
                                         state.secondary(),
                                         userRequested))
                         .build()
-                : plannedFailover(
-                                state,
-                                context,
-                                state.secondary(),
-                                handOverReason(state, context, userRequested))
-                        .build();
+                : handOver(state, context, userRequested).build();
     }
 
-    private static String handOverReason(
+    /** A handover counts as a failover only if a failed component is its cause. */
+    private static VmDecisionBuilder handOver(
             Lockstep state, VmDecisionContext context, boolean userRequested) {
-        return userRequested
-                ? "switchover requested"
-                : EvacuationPolicy.departureReason(state.vm(), state.primary(), context.view());
+        if (userRequested) {
+            return plannedFailover(state, context, state.secondary(), "switchover requested");
+        }
+        var view = context.view();
+        var reason = EvacuationPolicy.departureReason(state.vm(), state.primary(), view);
+        return EvacuationPolicy.isLeavingFailedComponent(state.vm(), state.primary().server(), view)
+                ? failover(state, context, state.secondary(), reason)
+                : plannedFailover(state, context, state.secondary(), reason);
     }
 
     private static boolean shouldEvacuatePrimary(Lockstep state, VmDecisionContext context) {

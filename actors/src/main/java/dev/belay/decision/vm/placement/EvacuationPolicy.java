@@ -63,6 +63,14 @@ public final class EvacuationPolicy {
                         && !isProtectedByMirror(vm, server, view));
     }
 
+    /** Returns whether a failed component is the reason to leave, instead of a request. */
+    public static boolean isLeavingFailedComponent(Vm vm, ServerName server, ClusterView view) {
+        return !isDepartureRequested(vm, server, view)
+                && view.worstUnhealthyComponent(server, vm.spec())
+                        .filter(component -> component.health() == Component.Health.FAILED)
+                        .isPresent();
+    }
+
     private static boolean isDepartureRequested(Vm vm, ServerName server, ClusterView view) {
         return view.isInMaintenance(server) || vm.shouldMigrateFrom(server);
     }

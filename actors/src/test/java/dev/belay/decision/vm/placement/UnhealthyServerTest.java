@@ -61,6 +61,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests that VMs move to a healthier server when a component of their own server is degraded or has
@@ -423,6 +424,34 @@ class UnhealthyServerTest {
         var failover = ((GoingSolo) stateAfter(LOCKSTEP, context, ready)).vm().failover();
 
         assertThat(failover.orElseThrow().isPlanned()).isEqualTo(health == Health.DEGRADED);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void requestedHandOverIsPlannedDespiteFailedComponent(boolean isSwitchover) {
+        var alpha =
+                isSwitchover
+                        ? upServer(ALPHA, INCARNATION_2, 8192)
+                        : serverInMaintenance(ALPHA, INCARNATION_2, false);
+        var context = context(withComponents(alpha, FAILED_MEMORY), HEALTHY_BETA);
+        var ready = new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, isSwitchover);
+
+        var failover = ((GoingSolo) stateAfter(LOCKSTEP, context, ready)).vm().failover();
+
+        assertThat(failover.orElseThrow().isPlanned()).isTrue();
+    }
+
+    @Test
+    void causeOfTakeoverNamesServerOfFailedDisk() {
+        var context = context(upServer(ALPHA, INCARNATION_2, 8192), HEALTHY_BETA);
+
+        for (var replica : List.of(ALPHA_REPLICA, BETA_REPLICA)) {
+            var failed = new VmInput.DiskFailed(replica, "data", "Input/output error");
+            var failover = ((GoingSolo) stateAfter(LOCKSTEP, context, failed)).vm().failover();
+
+            assertThat(failover.orElseThrow().cause())
+                    .isEqualTo("disk data failed on %s: Input/output error", replica.server());
+        }
     }
 
     private static ReplicaId winnerAfter(VmDecisionContext context, VmInput request) {
