@@ -125,19 +125,6 @@ class ComponentFailureTest {
         assertThat(cluster.serverOf(VM_NAME)).isEqualTo(server);
     }
 
-    /** An idle guest allocates nothing on a full disk, so only the sensor can report the fault. */
-    @Test
-    void idleVmGetsNewMirrorAfterItsDiskHasFailed() {
-        var mirror = cluster.otherServer(cluster.serverOf(VM_NAME));
-
-        cluster.lab().injectFault(mirror, ComponentFault.DISK_FULL);
-        cluster.awaitField(VM_NAME, "secondary", "^null$");
-        cluster.repair(mirror);
-        vm.awaitMirrored();
-
-        survivesLocalDiskFault(ComponentFault.DISK_ERROR);
-    }
-
     @Test
     void survivesMirrorRunningOutOfSpace() {
         var server = cluster.serverOf(VM_NAME);

@@ -8,6 +8,7 @@ import dev.belay.decision.replica.CopyStamp;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.ProcessFiles;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -170,6 +171,22 @@ public final class OpenCopy {
                 previous.lock.unlock();
             }
         }
+    }
+
+    /** Returns a disk whose file the process has open, but no longer at the disk's path. */
+    public Optional<String> findDetachedDisk(long pid) {
+        try {
+            var openFiles = ProcessFiles.of(pid);
+            for (var disk : disks) {
+                if (openFiles.hasOnlyNamesakeOf(DiskCopyPaths.diskFile(directory, disk))) {
+                    return Optional.of(disk);
+                }
+            }
+        } catch (IOException e) {
+            // An exited process, a missing file and a failed disk are all detected elsewhere.
+            log.debug("Could not compare the open files with {}: {}", directory, e.toString());
+        }
+        return Optional.empty();
     }
 
     /** Returns whether the cluster log accepts reports about this copy. */

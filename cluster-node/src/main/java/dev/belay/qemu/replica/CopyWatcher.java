@@ -113,8 +113,13 @@ public final class CopyWatcher implements CopyListener {
             attempt(() -> {
                 ensureOpen.run();
                 var open = withPendingChanges();
-                (isStampDue ? open.advanceIfWritten() : open.check())
-                        .ifPresent(check -> report(check, false));
+                // Look first, so that the check can tell whether the file was replaced instead.
+                var detachedDisk = findDetachedDisk(open);
+                var result = isStampDue ? open.advanceIfWritten() : open.check();
+                result.ifPresent(check -> report(check, false));
+                if (result.filter(check -> !check.verdict().isLost()).isPresent()) {
+                    detachedDisk.ifPresent(this::reportDetached);
+                }
             });
             try {
                 if (!wakeUps.tryAcquire(CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -128,6 +133,25 @@ public final class CopyWatcher implements CopyListener {
         if (haveWritersExited && copy.isPresent()) {
             attempt(() -> withPendingChanges().close().ifPresent(check -> report(check, true)));
         }
+    }
+
+    /**
+     * A file stays unusable if its file system was detached and mounted again. The peer of an idle
+     * guest gets no write that would reveal this.
+     */
+    private Optional<String> findDetachedDisk(OpenCopy open) {
+        return replica.manifest()
+                .storage()
+                .filter(_ -> replica.isPeer())
+                .flatMap(daemon -> open.findDetachedDisk(daemon.program().pid()));
+    }
+
+    private void reportDetached(String disk) {
+        listener.accept(
+                new ReplicaEvent.DiskFailed(
+                        replica.replicaId(),
+                        disk,
+                        "its file system was mounted again while the disk was in use"));
     }
 
     /** A disk that cannot be read says nothing about its contents, and is reported elsewhere. */

@@ -2,15 +2,14 @@ package dev.belay.qemu.replica;
 
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.os.Await;
+import dev.belay.os.ProcessFiles;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -74,21 +73,11 @@ public final class GuestCdDrives {
         if (pid.isEmpty()) {
             return true;
         }
-        try (var openFiles = Files.list(Path.of("/proc", pid.get().toString(), "fd"))) {
-            var fileKey = Files.readAttributes(iso, BasicFileAttributes.class).fileKey();
-            return openFiles.anyMatch(file -> hasFileKey(file, fileKey));
+        try {
+            return ProcessFiles.of(pid.get()).contains(iso);
         } catch (IOException e) {
             log.debug("Could not list the open files of {}", replica.replicaId(), e);
             return true;
-        }
-    }
-
-    private static boolean hasFileKey(Path file, Object fileKey) {
-        try {
-            return fileKey.equals(Files.readAttributes(file, BasicFileAttributes.class).fileKey());
-        } catch (IOException _) {
-            // The descriptor was closed in the meantime.
-            return false;
         }
     }
 

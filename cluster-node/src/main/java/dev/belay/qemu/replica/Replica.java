@@ -170,7 +170,12 @@ public final class Replica {
      * false for a Xen guest, which has no QEMU.
      */
     public boolean hasActiveGuest() {
-        return isRunning() && !isMirror() && !(pairRole instanceof PairRole.Secondary);
+        return isRunning() && !isMirror() && !isPeer();
+    }
+
+    /** Returns true if the replica is the mirror or secondary of a primary on another server. */
+    boolean isPeer() {
+        return pairRole instanceof PairRole.Secondary;
     }
 
     /**
