@@ -322,6 +322,13 @@ public record VmEvacuationStatus(
                     "its other server, %s, is also in maintenance mode, and no third server has capacity for a secondary. Stop the VM, or run: belay server activate %s"
                             .formatted(peerServer, peerServer));
         }
+        if (peerServer.equals(state.secondary().server())
+                && EvacuationPolicy.hasSecondaryOnFailedDisk(state, view)) {
+            var problem = "the disk of its other server, %s, has failed".formatted(peerServer);
+            return EvacuationPolicy.hasThirdServerWithCapacity(state, view)
+                    ? inProgress(vmName, problem + ", so a third server will host its secondary")
+                    : blocked(vmName, problem + ". Repair that disk, or stop the VM");
+        }
         return inProgress(
                 vmName,
                 ServerEligibility.unavailabilityReason(peerServer, view).isEmpty()

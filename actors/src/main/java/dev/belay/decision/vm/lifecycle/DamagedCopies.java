@@ -4,6 +4,8 @@ import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
@@ -40,9 +42,34 @@ final class DamagedCopies {
         return ReplicaIds.syncedPair(builder.state())
                 .map(pair ->
                         loserOf(vm, pair)
+                                .filter(loser ->
+                                        verdictOf(vm, loser) == CopyVerdict.DAMAGED
+                                                || !haveBothDisksFailed(pair, builder.view()))
                                 .map(loser -> leave(builder, loser, reason(vm, loser)))
                                 .orElseGet(() -> leavePeerOnFailedDisk(builder, pair)))
                 .orElse(builder);
+    }
+
+    /**
+     * Whichever disk is repaired first must still have an up-to-date copy. While it is unmounted
+     * for the repair, its files look deleted.
+     */
+    private static boolean haveBothDisksFailed(ReplicaIds.Pair pair, ClusterView view) {
+        return Stream.of(pair.primary(), pair.peer())
+                .allMatch(
+                        replica -> EvacuationPolicy.failedDisk(replica.server(), view).isPresent());
+    }
+
+    /**
+     * Returns whether dropping the peer for this report would leave only a copy on a failed disk.
+     * The report is repeated, and the primary itself reports any write that the peer misses.
+     */
+    static boolean mustKeepPeer(Present state, VmInput.DiskFailed report, ClusterView view) {
+        return ReplicaIds.syncedPair(state)
+                .filter(pair -> pair.peer().equals(report.replicaId()))
+                .flatMap(pair -> EvacuationPolicy.failedDisk(pair.primary().server(), view))
+                .filter(disk -> !disk.isOnProbation())
+                .isPresent();
     }
 
     /**

@@ -79,6 +79,7 @@ final class VmSolo {
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
                             && !isOnlySecondaryDamaged(state)
+                            && !EvacuationPolicy.hasSecondaryOnFailedDisk(state, context.view())
                             && ServerEligibility.canContinueWithoutPeer(
                                     context.view(), secondary) ->
                     handOver(state, context, userRequested).build();
@@ -281,6 +282,12 @@ final class VmSolo {
         if (obstacle.isPresent()) {
             return conflict(
                     "Cannot switch over VM '%s': %s".formatted(state.name(), obstacle.get()));
+        }
+        if (state instanceof Lockstep lockstep
+                && EvacuationPolicy.hasSecondaryOnFailedDisk(lockstep, context.view())) {
+            return conflict(
+                    "Cannot switch over VM '%s' because the disk of its secondary's server, %s, has failed"
+                            .formatted(state.name(), lockstep.secondary().server()));
         }
         return state instanceof Lockstep lockstep
                         && !isOnlySecondaryDamaged(lockstep)

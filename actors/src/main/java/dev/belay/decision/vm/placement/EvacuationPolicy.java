@@ -30,8 +30,8 @@ import java.util.Optional;
  *
  * <p>An unhealthy component never causes a restart, or a migration to an equally unhealthy server.
  * A secondary or disk mirror on an unhealthy server is kept, because it is better than no
- * redundancy, unless that server's storage has failed. VMs do not migrate back when the component
- * recovers.
+ * redundancy, unless that server's storage has failed while the VM's own is healthy. VMs do not
+ * migrate back when the component recovers.
  *
  * <p>Maintenance and health are read from the {@link ClusterView}. A stale view can cause a
  * needless or delayed migration, but never makes a VM run twice.
@@ -120,7 +120,8 @@ public final class EvacuationPolicy {
             Lockstep state, ClusterView view) {
         boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
         boolean secondaryMustLeave =
-                isDepartureRequested(state.vm(), state.secondary().server(), view);
+                isDepartureRequested(state.vm(), state.secondary().server(), view)
+                        || (primaryMustLeave && hasSecondaryOnFailedDisk(state, view));
         if (primaryMustLeave && secondaryMustLeave) {
             return Optional.of(state.primary())
                     .filter(_ -> hasThirdServerWithCapacity(state, view));
@@ -129,6 +130,12 @@ public final class EvacuationPolicy {
             return Optional.of(state.secondary()).filter(_ -> isSecondaryHealthier(state, view));
         }
         return Optional.of(primaryMustLeave ? state.secondary() : state.primary());
+    }
+
+    /** A planned handover to such a secondary would give up the only copy that can be written. */
+    public static boolean hasSecondaryOnFailedDisk(Lockstep state, ClusterView view) {
+        return state.spec().isMirrored()
+                && failedDisk(state.secondary().server(), view).isPresent();
     }
 
     private static boolean isSecondaryHealthier(Lockstep state, ClusterView view) {

@@ -25,6 +25,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.RefusalReason;
@@ -34,6 +36,8 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.server.ServerStateMachineTest;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
@@ -51,6 +55,7 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
@@ -58,6 +63,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -76,6 +82,8 @@ class UnhealthyServerTest {
     private static final VmInput TICK = new VmInput.Tick();
     private static final Component FAILED_MEMORY =
             new Component(Kind.MEMORY, "mc0", Health.FAILED, "errors: 1");
+    private static final Component FAILED_DISK =
+            new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
     private static final Component OVERHEATING =
             new Component(Kind.TEMPERATURE, "nvme0", Health.DEGRADED, "90 °C");
 
@@ -387,16 +395,15 @@ class UnhealthyServerTest {
 
     @Test
     void idleVmLeavesPeerWhoseDiskHasFailed() {
-        var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
         var alpha = upServer(ALPHA, INCARNATION_2, 8192);
-        var beta = withComponents(HEALTHY_BETA, failedDisk);
+        var beta = withComponents(HEALTHY_BETA, FAILED_DISK);
 
         for (var pair : List.of(MIRRORED, LOCKSTEP)) {
             assertThat(stateAfter(pair, context(alpha, beta), TICK))
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
                             s -> assertThat(s.vm().upToDateServers()).containsExactly(ALPHA));
-            var bothFailed = context(withComponents(alpha, failedDisk), beta);
+            var bothFailed = context(withComponents(alpha, FAILED_DISK), beta);
             assertThat(VmStateMachine.decide(pair, bothFailed, TICK))
                     .as("neither copy is the better one")
                     .isInstanceOf(Ignored.class);
@@ -411,6 +418,73 @@ class UnhealthyServerTest {
                     .as("the peer may still serve the sectors that the VM's drive loses")
                     .isInstanceOf(Ignored.class);
         }
+    }
+
+    @Test
+    void peerWithUnusableFilesIsKeptUntilPrimaryDiskWorks() {
+        var alpha = upServer(ALPHA, INCARNATION_2, 8192);
+        var report = new VmInput.DiskFailed(BETA_REPLICA, "data", "it was mounted again");
+
+        for (var pair : List.of(MIRRORED, LOCKSTEP)) {
+            var failed = context(withComponents(alpha, FAILED_DISK), HEALTHY_BETA);
+            assertThat(VmStateMachine.decide(pair, failed, report)).isInstanceOf(Ignored.class);
+
+            var repaired = context(withComponents(alpha, FAILED_DISK.onProbation()), HEALTHY_BETA);
+            assertThat(((GoingSolo) stateAfter(pair, repaired, report)).winner())
+                    .isEqualTo(ALPHA_REPLICA);
+        }
+    }
+
+    @Test
+    void unmountingEitherOfTwoFailedDisksOutdatesNoCopy() {
+        var context =
+                context(
+                        withComponents(upServer(ALPHA, INCARNATION_2, 8192), FAILED_DISK),
+                        withComponents(HEALTHY_BETA, FAILED_DISK));
+        var unlinked = new CopyCheck(1, CopyVerdict.UNLINKED, "disk 'data' was deleted");
+        var damaged = new CopyCheck(1, CopyVerdict.DAMAGED, "disk 'data' was emptied");
+
+        for (var pair : List.of(MIRRORED, LOCKSTEP)) {
+            for (var replica : List.of(ALPHA_REPLICA, BETA_REPLICA)) {
+                assertThat(copiesAfter(pair, context, replica, unlinked))
+                        .containsExactly(ALPHA, BETA);
+                assertThat(copiesAfter(pair, context, replica, damaged))
+                        .hasSize(1)
+                        .doesNotContain(replica.server());
+            }
+        }
+    }
+
+    private static Set<ServerName> copiesAfter(
+            VmState state, VmDecisionContext context, ReplicaId replica, CopyCheck check) {
+        var report = new VmInput.CopyChecked(replica, 1, check);
+        return ((VmState.Present) stateAfter(state, context, report)).vm().upToDateServers();
+    }
+
+    @Test
+    void secondaryOnFailedDiskGetsNoPlannedHandOver() {
+        var badDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
+        var alpha = withComponents(serverInMaintenance(ALPHA, INCARNATION_2, false), badDrive);
+        var context = context(alpha, withComponents(HEALTHY_BETA, FAILED_DISK));
+
+        assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
+        assertThat(
+                        VmStateMachine.decide(
+                                LOCKSTEP,
+                                context,
+                                new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, true)))
+                .isInstanceOf(Ignored.class);
+        assertThat(VmStateMachine.decide(LOCKSTEP, context, new VmInput.Switchover()).toString())
+                .contains("the disk of its secondary's server, beta, has failed");
+        assertThat(
+                        VmEvacuationStatus.of(
+                                ServerStateMachineTest.FENCED,
+                                alpha.maintenance().orElseThrow(),
+                                List.of(LOCKSTEP),
+                                context.view()))
+                .singleElement()
+                .asString()
+                .contains("Repair that disk");
     }
 
     @ParameterizedTest
