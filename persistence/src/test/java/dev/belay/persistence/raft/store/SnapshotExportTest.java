@@ -46,6 +46,7 @@ class SnapshotExportTest {
                 for (int index = 1; index <= SNAPSHOTS; index++) {
                     export.start(store.openView(), TermIndex.valueOf(1, index), Optional.empty());
                     while (export.registerFinishedSnapshot().isEmpty()) {
+                        assertThat(Thread.interrupted()).as("has timed out").isFalse();
                         storage.cleanupOldSnapshots(KEEP_TWO);
                     }
                     storage.cleanupOldSnapshots(KEEP_TWO);
