@@ -17,7 +17,7 @@ final class CheckpointSchedule {
     /** A reply may wait for two checkpoints, and should not wait longer than the interval. */
     private static final int INTERVALS_PER_BACKLOG = 3;
 
-    private static final double LINK_RATE_GROWTH = 1.05;
+    private static final double SEND_RATE_GROWTH = 1.05;
 
     /** Holds a typical checkpoint, so that it never prolongs the pause. */
     private static final long MIN_BUFFER_BYTES = 4 << 20;
@@ -32,7 +32,10 @@ final class CheckpointSchedule {
     private long resumedAt;
 
     /** In bytes per nanosecond. */
-    private double linkRate = Double.POSITIVE_INFINITY;
+    private double sendRate = Double.POSITIVE_INFINITY;
+
+    /** An upper bound on the part of a checkpoint's time that does not depend on its size. */
+    private long shortestSend = Long.MAX_VALUE;
 
     /** How long the guest may run before its next checkpoint would take too long to send. */
     private long allowedRun = Long.MAX_VALUE / 4;
@@ -48,23 +51,30 @@ final class CheckpointSchedule {
     }
 
     /**
-     * Paces a guest that writes faster than the link carries. Otherwise each checkpoint would let
-     * it run longer, and make the next one larger still.
+     * Paces a guest that writes faster than its memory can be sent. Otherwise each checkpoint would
+     * let it run longer, and make the next one larger still.
      *
      * @param backlog how long this checkpoint has waited for the link
      */
     void onStateSent(long pausedAt, long now, long bytes, long backlog) {
         long duration = Math.max(1, now - pausedAt);
         double rate = (double) bytes / duration;
-        // Without a backlog, the time was spent elsewhere, and shorter runs would not save it.
-        linkRate = backlog > duration / 4 ? rate : Math.max(rate, linkRate * LINK_RATE_GROWTH);
+        shortestSend = Math.min(shortestSend, duration);
+        // Otherwise the time is a fixed cost, which shorter runs would not save.
+        boolean isDueToSize = backlog > duration / 4 || isLimitedByQemu(bytes, duration);
+        sendRate = isDueToSize ? rate : Math.max(rate, sendRate * SEND_RATE_GROWTH);
         double fittingRun =
                 Math.max(1, pausedAt - resumedAt)
-                        * (targetBacklog() * linkRate / Math.max(1, bytes));
+                        * (targetBacklog() * sendRate / Math.max(1, bytes));
         allowedRun =
                 Math.max(
                         MIN_PACED_RUN_NANOS,
                         (long) Math.min(fittingRun, 2.0 * Math.min(allowedRun, interval)));
+    }
+
+    /** On a fast link or a slow CPU, QEMU encodes pages more slowly than the link carries them. */
+    private boolean isLimitedByQemu(long bytes, long duration) {
+        return bytes > MIN_BUFFER_BYTES && duration > Math.max(targetBacklog(), 2 * shortestSend);
     }
 
     /** Returns false if running while a checkpoint is sent would already be too long. */

@@ -3,10 +3,13 @@ package dev.belay.qemu.relay;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class CheckpointScheduleTest {
     private static final long MILLISECOND = 1_000_000;
+    private static final long SENT_PER_MILLI = 100_000;
 
     private final CheckpointSchedule schedule =
             new CheckpointSchedule(Duration.ofMillis(100), Duration.ofMillis(400));
@@ -47,6 +50,39 @@ class CheckpointScheduleTest {
     void guestThatOutrunsTheLinkRunsOnlyAsLongAsCanBeSentInAThirdOfTheInterval() {
         assertThat(runAfter(125_000_000, 1000, 900)).isEqualTo(53);
         assertThat(schedule.mayResumeEarly()).isFalse();
+    }
+
+    private record Cycle(long runMillis, long pauseMillis) {}
+
+    /** Simulates a sender that never fills the link, and returns the cycles after a warm-up. */
+    private List<Cycle> cyclesWithoutBacklog(long fixedMillis, long dirtiedPerMilli) {
+        var cycles = new ArrayList<Cycle>();
+        long resumedAt = 0;
+        schedule.onLockstepStarted(resumedAt);
+        for (int i = 0; i < 200; i++) {
+            long pausedAt = schedule.nextCheckpointAt(OutputComparison.NEVER);
+            long runMillis = (pausedAt - resumedAt) / MILLISECOND;
+            long bytes = runMillis * dirtiedPerMilli;
+            long pauseMillis = fixedMillis + bytes / SENT_PER_MILLI;
+            resumedAt = pausedAt + pauseMillis * MILLISECOND;
+            schedule.onStateSent(pausedAt, resumedAt, bytes, 0);
+            schedule.onPrimaryResumed(pausedAt, resumedAt);
+            schedule.onCheckpointCompleted(pausedAt, resumedAt);
+            cycles.add(new Cycle(runMillis, pauseMillis));
+        }
+        return cycles.subList(5, cycles.size());
+    }
+
+    @Test
+    void guestThatOutrunsQemuOnAFastLinkIsPacedToo() {
+        assertThat(cyclesWithoutBacklog(10, 3 * SENT_PER_MILLI))
+                .allSatisfy(cycle -> assertThat(cycle.pauseMillis()).isLessThan(400));
+    }
+
+    @Test
+    void largeGuestThatWritesLittleIsNotPaced() {
+        assertThat(cyclesWithoutBacklog(300, SENT_PER_MILLI / 4))
+                .allSatisfy(cycle -> assertThat(cycle.runMillis()).isGreaterThan(300));
     }
 
     @Test
