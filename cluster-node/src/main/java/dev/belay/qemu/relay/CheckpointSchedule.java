@@ -35,7 +35,10 @@ final class CheckpointSchedule {
     private double sendRate = Double.POSITIVE_INFINITY;
 
     /** An upper bound on the part of a checkpoint's time that does not depend on its size. */
-    private long shortestSend = Long.MAX_VALUE;
+    private long fixedCost = Long.MAX_VALUE;
+
+    private long lastBytes;
+    private long lastSend;
 
     /** How long the guest may run before its next checkpoint would take too long to send. */
     private long allowedRun = Long.MAX_VALUE / 4;
@@ -59,7 +62,11 @@ final class CheckpointSchedule {
     void onStateSent(long pausedAt, long now, long bytes, long backlog) {
         long duration = Math.max(1, now - pausedAt);
         double rate = (double) bytes / duration;
-        shortestSend = Math.min(shortestSend, duration);
+        // If half of the data takes almost as long, the fixed cost has risen, as on a busy server.
+        boolean isFixedCost = bytes < lastBytes / 2 && duration > lastSend * 3 / 4;
+        fixedCost = isFixedCost ? duration : Math.min(fixedCost, duration);
+        lastBytes = bytes;
+        lastSend = duration;
         // Otherwise the time is a fixed cost, which shorter runs would not save.
         boolean isDueToSize = backlog > duration / 4 || isLimitedByQemu(bytes, duration);
         sendRate = isDueToSize ? rate : Math.max(rate, sendRate * SEND_RATE_GROWTH);
@@ -74,7 +81,7 @@ final class CheckpointSchedule {
 
     /** On a fast link or a slow CPU, QEMU encodes pages more slowly than the link carries them. */
     private boolean isLimitedByQemu(long bytes, long duration) {
-        return bytes > MIN_BUFFER_BYTES && duration > Math.max(targetBacklog(), 2 * shortestSend);
+        return bytes > MIN_BUFFER_BYTES && duration > Math.max(targetBacklog(), 2 * fixedCost);
     }
 
     /** Returns false if running while a checkpoint is sent would already be too long. */

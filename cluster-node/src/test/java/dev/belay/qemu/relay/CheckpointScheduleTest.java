@@ -14,6 +14,8 @@ class CheckpointScheduleTest {
     private final CheckpointSchedule schedule =
             new CheckpointSchedule(Duration.ofMillis(100), Duration.ofMillis(400));
 
+    private long resumedAt;
+
     @Test
     void idleGuestGetsPeriodicCheckpoints() {
         schedule.onLockstepStarted(0);
@@ -38,7 +40,7 @@ class CheckpointScheduleTest {
     /** Returns how long the guest may run after a checkpoint of 400 ms of its work. */
     private long runAfter(long bytes, long sendMillis, long backlogMillis) {
         long pausedAt = 400 * MILLISECOND;
-        long resumedAt = pausedAt + sendMillis * MILLISECOND;
+        resumedAt = pausedAt + sendMillis * MILLISECOND;
         schedule.onLockstepStarted(0);
         schedule.onStateSent(pausedAt, resumedAt, bytes, backlogMillis * MILLISECOND);
         schedule.onPrimaryResumed(pausedAt, resumedAt);
@@ -57,8 +59,9 @@ class CheckpointScheduleTest {
     /** Simulates a sender that never fills the link, and returns the cycles after a warm-up. */
     private List<Cycle> cyclesWithoutBacklog(long fixedMillis, long dirtiedPerMilli) {
         var cycles = new ArrayList<Cycle>();
-        long resumedAt = 0;
-        schedule.onLockstepStarted(resumedAt);
+        if (resumedAt == 0) {
+            schedule.onLockstepStarted(0);
+        }
         for (int i = 0; i < 200; i++) {
             long pausedAt = schedule.nextCheckpointAt(OutputComparison.NEVER);
             long runMillis = (pausedAt - resumedAt) / MILLISECOND;
@@ -83,6 +86,30 @@ class CheckpointScheduleTest {
     void largeGuestThatWritesLittleIsNotPaced() {
         assertThat(cyclesWithoutBacklog(300, SENT_PER_MILLI / 4))
                 .allSatisfy(cycle -> assertThat(cycle.runMillis()).isGreaterThan(300));
+    }
+
+    @Test
+    void pacingEndsIfShorterRunsDoNotShortenThePause() {
+        cyclesWithoutBacklog(10, SENT_PER_MILLI / 10);
+
+        var onBusyServer = cyclesWithoutBacklog(2000, SENT_PER_MILLI / 2);
+
+        assertThat(onBusyServer.getLast().runMillis()).isEqualTo(1000);
+    }
+
+    @Test
+    void slowButSmallCheckpointCausesNoPacing() {
+        runAfter(200_000, 10, 0);
+
+        assertThat(runAfter(200_000, 300, 0)).isEqualTo(300);
+    }
+
+    @Test
+    void largeButQuickCheckpointCausesNoPacing() {
+        runAfter(200_000, 10, 0);
+        runAfter(8_000_000, 100, 0);
+
+        assertThat(runAfter(4_000_000, 300, 0)).isEqualTo(300);
     }
 
     @Test
