@@ -44,20 +44,21 @@ final class DamagedCopies {
                         loserOf(vm, pair)
                                 .filter(loser ->
                                         verdictOf(vm, loser) == CopyVerdict.DAMAGED
-                                                || !haveBothDisksFailed(pair, builder.view()))
+                                                || !mustAwaitRepair(pair, loser, builder.view()))
                                 .map(loser -> leave(builder, loser, reason(vm, loser)))
                                 .orElseGet(() -> leavePeerOnFailedDisk(builder, pair)))
                 .orElse(builder);
     }
 
     /**
-     * Whichever disk is repaired first must still have an up-to-date copy. While it is unmounted
-     * for the repair, its files look deleted.
+     * A guest is not moved to a failed disk. If both have failed, whichever is repaired first must
+     * still have an up-to-date copy, although its files look deleted while it is unmounted.
      */
-    private static boolean haveBothDisksFailed(ReplicaIds.Pair pair, ClusterView view) {
-        return Stream.of(pair.primary(), pair.peer())
-                .allMatch(
-                        replica -> EvacuationPolicy.failedDisk(replica.server(), view).isPresent());
+    private static boolean mustAwaitRepair(
+            ReplicaIds.Pair pair, ReplicaId loser, ClusterView view) {
+        return EvacuationPolicy.failedDisk(pair.peer().server(), view).isPresent()
+                && (loser.equals(pair.primary())
+                        || EvacuationPolicy.failedDisk(pair.primary().server(), view).isPresent());
     }
 
     /**

@@ -94,6 +94,9 @@ public final class VmMigration {
             return Optional.of("the VM's local disk is on server " + replicaId.server());
         }
         if (state instanceof Lockstep lockstep && lockstep.secondary().server().equals(target)) {
+            if (EvacuationPolicy.hasSecondaryOnFailedDisk(lockstep, context.view())) {
+                return Optional.of("its disk has failed");
+            }
             return ServerEligibility.canContinueWithoutPeer(context.view(), lockstep.secondary())
                     ? Optional.empty()
                     : Optional.of("not responding");

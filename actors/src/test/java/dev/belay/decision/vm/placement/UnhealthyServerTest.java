@@ -25,8 +25,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
-import dev.belay.decision.CopyCheck;
-import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.RefusalReason;
@@ -36,8 +34,6 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.server.ServerStateMachineTest;
-import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
@@ -55,7 +51,6 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.ReplicaId;
-import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
@@ -63,7 +58,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -79,17 +73,15 @@ import org.junit.jupiter.params.provider.ValueSource;
  * continue alone.
  */
 class UnhealthyServerTest {
-    private static final VmInput TICK = new VmInput.Tick();
+    static final VmInput TICK = new VmInput.Tick();
     private static final Component FAILED_MEMORY =
             new Component(Kind.MEMORY, "mc0", Health.FAILED, "errors: 1");
-    private static final Component FAILED_DISK =
-            new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
     private static final Component OVERHEATING =
             new Component(Kind.TEMPERATURE, "nvme0", Health.DEGRADED, "90 °C");
 
     private static final ServerView UNHEALTHY_ALPHA =
             withComponents(upServer(ALPHA, INCARNATION_2, 8192), FAILED_MEMORY);
-    private static final ServerView HEALTHY_BETA = upServer(BETA, INCARNATION_1, 4096);
+    static final ServerView HEALTHY_BETA = upServer(BETA, INCARNATION_1, 4096);
     private static final VmDecisionContext ONLY_BETA_HEALTHY =
             context(UNHEALTHY_ALPHA, HEALTHY_BETA);
     private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
@@ -100,20 +92,20 @@ class UnhealthyServerTest {
                     BETA_REPLICA,
                     SyncStage.MIGRATION,
                     40);
-    private static final Running MIRRORED =
+    static final Running MIRRORED =
             new Running(
                     Vm.create(Samples.MIRROR_SPEC, DesiredState.RUNNING, Epoch.NONE)
                             .withGrantedEpoch(EPOCH_8)
                             .withUpToDateDisksOn(ALPHA, BETA)
                             .withMirror(BETA_REPLICA),
                     ALPHA_REPLICA);
-    private static final Lockstep LOCKSTEP =
+    static final Lockstep LOCKSTEP =
             new Lockstep(
                     lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
 
-    private static ServerView withComponents(ServerView server, Component... components) {
+    static ServerView withComponents(ServerView server, Component... components) {
         return new ServerView(
                 server.name(),
                 server.incarnation(),
@@ -156,7 +148,7 @@ class UnhealthyServerTest {
                 .containsExactly(ALPHA, BETA);
     }
 
-    private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
+    static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
                         instanceof Accepted<VmEvent, VmAction> accepted
                 ? applyEvents(state, accepted.events())
@@ -391,100 +383,6 @@ class UnhealthyServerTest {
                 .as(
                         "the primary's request is granted, because its output may be blocked until then")
                 .isEqualTo(ALPHA_REPLICA);
-    }
-
-    @Test
-    void idleVmLeavesPeerWhoseDiskHasFailed() {
-        var alpha = upServer(ALPHA, INCARNATION_2, 8192);
-        var beta = withComponents(HEALTHY_BETA, FAILED_DISK);
-
-        for (var pair : List.of(MIRRORED, LOCKSTEP)) {
-            assertThat(stateAfter(pair, context(alpha, beta), TICK))
-                    .isInstanceOfSatisfying(
-                            GoingSolo.class,
-                            s -> assertThat(s.vm().upToDateServers()).containsExactly(ALPHA));
-            var bothFailed = context(withComponents(alpha, FAILED_DISK), beta);
-            assertThat(VmStateMachine.decide(pair, bothFailed, TICK))
-                    .as("neither copy is the better one")
-                    .isInstanceOf(Ignored.class);
-            assertThat(VmExplanation.protection(pair, bothFailed.view()))
-                    .isEqualTo(VmExplanation.Protection.DEGRADED);
-            assertThat(VmExplanation.of(pair, bothFailed.view()))
-                    .contains("second copy, on server beta, has failed");
-            var badDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
-            assertThat(
-                            VmStateMachine.decide(
-                                    pair, context(withComponents(alpha, badDrive), beta), TICK))
-                    .as("the peer may still serve the sectors that the VM's drive loses")
-                    .isInstanceOf(Ignored.class);
-        }
-    }
-
-    @Test
-    void peerWithUnusableFilesIsKeptUntilPrimaryDiskWorks() {
-        var alpha = upServer(ALPHA, INCARNATION_2, 8192);
-        var report = new VmInput.DiskFailed(BETA_REPLICA, "data", "it was mounted again");
-
-        for (var pair : List.of(MIRRORED, LOCKSTEP)) {
-            var failed = context(withComponents(alpha, FAILED_DISK), HEALTHY_BETA);
-            assertThat(VmStateMachine.decide(pair, failed, report)).isInstanceOf(Ignored.class);
-
-            var repaired = context(withComponents(alpha, FAILED_DISK.onProbation()), HEALTHY_BETA);
-            assertThat(((GoingSolo) stateAfter(pair, repaired, report)).winner())
-                    .isEqualTo(ALPHA_REPLICA);
-        }
-    }
-
-    @Test
-    void unmountingEitherOfTwoFailedDisksOutdatesNoCopy() {
-        var context =
-                context(
-                        withComponents(upServer(ALPHA, INCARNATION_2, 8192), FAILED_DISK),
-                        withComponents(HEALTHY_BETA, FAILED_DISK));
-        var unlinked = new CopyCheck(1, CopyVerdict.UNLINKED, "disk 'data' was deleted");
-        var damaged = new CopyCheck(1, CopyVerdict.DAMAGED, "disk 'data' was emptied");
-
-        for (var pair : List.of(MIRRORED, LOCKSTEP)) {
-            for (var replica : List.of(ALPHA_REPLICA, BETA_REPLICA)) {
-                assertThat(copiesAfter(pair, context, replica, unlinked))
-                        .containsExactly(ALPHA, BETA);
-                assertThat(copiesAfter(pair, context, replica, damaged))
-                        .hasSize(1)
-                        .doesNotContain(replica.server());
-            }
-        }
-    }
-
-    private static Set<ServerName> copiesAfter(
-            VmState state, VmDecisionContext context, ReplicaId replica, CopyCheck check) {
-        var report = new VmInput.CopyChecked(replica, 1, check);
-        return ((VmState.Present) stateAfter(state, context, report)).vm().upToDateServers();
-    }
-
-    @Test
-    void secondaryOnFailedDiskGetsNoPlannedHandOver() {
-        var badDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
-        var alpha = withComponents(serverInMaintenance(ALPHA, INCARNATION_2, false), badDrive);
-        var context = context(alpha, withComponents(HEALTHY_BETA, FAILED_DISK));
-
-        assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
-        assertThat(
-                        VmStateMachine.decide(
-                                LOCKSTEP,
-                                context,
-                                new VmInput.SwitchoverReady(ALPHA_REPLICA, BETA_REPLICA, true)))
-                .isInstanceOf(Ignored.class);
-        assertThat(VmStateMachine.decide(LOCKSTEP, context, new VmInput.Switchover()).toString())
-                .contains("the disk of its secondary's server, beta, has failed");
-        assertThat(
-                        VmEvacuationStatus.of(
-                                ServerStateMachineTest.FENCED,
-                                alpha.maintenance().orElseThrow(),
-                                List.of(LOCKSTEP),
-                                context.view()))
-                .singleElement()
-                .asString()
-                .contains("Repair that disk");
     }
 
     @ParameterizedTest
