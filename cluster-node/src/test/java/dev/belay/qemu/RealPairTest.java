@@ -36,6 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -59,6 +60,9 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 class RealPairTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final Pattern WRITABLE_MAPPING =
+            Pattern.compile(
+                    "(?s) rw-p .*?\\nSize: +(\\d+).*?\\nAnonymous: +(\\d+).*?\\nAnonHugePages: +(\\d+)");
 
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;
@@ -113,11 +117,16 @@ class RealPairTest {
                 .hasSize(1);
     }
 
-    private static int hugePagesMiB(ProcessHandle process) throws IOException {
-        return Files.readAllLines(Path.of("/proc/" + process.pid() + "/smaps_rollup")).stream()
-                .filter(line -> line.startsWith("AnonHugePages:"))
-                .mapToInt(line -> Integer.parseInt(line.replaceAll("\\D", "")) / 1024)
-                .sum();
+    /** Returns how much of each copy of the guest's memory is in huge pages, of what is in use. */
+    private List<Double> hugePageShares(ProcessHandle qemu) throws IOException {
+        return WRITABLE_MAPPING
+                .matcher(Files.readString(Path.of("/proc/" + qemu.pid() + "/smaps")))
+                .results()
+                .filter(mapping ->
+                        Long.parseLong(mapping.group(1)) >= lab.spec().memoryMiB() * 1024L)
+                .map(mapping ->
+                        Double.parseDouble(mapping.group(3)) / Long.parseLong(mapping.group(2)))
+                .toList();
     }
 
     @Test
@@ -143,8 +152,10 @@ class RealPairTest {
             // use huge pages.
             Awaitility.await()
                     .atMost(TIMEOUT)
-                    .until(() ->
-                            hugePagesMiB(lab.qemuProcess(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
+                    .untilAsserted(() ->
+                            assertThat(hugePageShares(lab.qemuProcess(lab.b, 2)))
+                                    .hasSize(2)
+                                    .allMatch(share -> share > 0.95));
 
             startNanos = System.nanoTime();
             lab.qemuProcess(lab.a, 1).destroyForcibly();
