@@ -107,9 +107,11 @@ class CheckpointScheduleTest {
     @Test
     void largeButQuickCheckpointCausesNoPacing() {
         runAfter(200_000, 10, 0);
-        runAfter(8_000_000, 100, 0);
+        // After a short run, as when a client waits for a reply.
+        long pausedAt = resumedAt + 20 * MILLISECOND;
+        schedule.onStateSent(pausedAt, pausedAt + 100 * MILLISECOND, 8_000_000, 0);
 
-        assertThat(runAfter(4_000_000, 300, 0)).isEqualTo(300);
+        assertThat(schedule.mayResumeEarly()).isTrue();
     }
 
     @Test
