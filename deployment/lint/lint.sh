@@ -54,8 +54,8 @@ check_types() { # <file>…
   return 1
 }
 
-node_version=$(node --version 2>/dev/null) || node_version=v0
-at_least "${node_version#v}" 26 || die "lint needs Node.js 26 or newer. Install it, and put it first on the PATH"
+node_directory=$("$here/../setup/node.sh")
+PATH=$node_directory:$PATH
 "$here/../setup/packages.sh" --only shellcheck
 tools=$belay_cache/lint-$(cat "$here"/{package-lock.json,eslint.config.js,tsconfig.json} | sha256sum | cut -c 1-12)
 staging
