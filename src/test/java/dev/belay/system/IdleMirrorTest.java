@@ -1,15 +1,14 @@
 package dev.belay.system;
 
-import static org.awaitility.Awaitility.await;
-
 import dev.belay.lab.ComponentFault;
-import dev.belay.qemu.disk.ChangeMap;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Fails the mirror's disk while the guest is idle, so that no write reveals the fault. The files
@@ -26,7 +25,6 @@ class IdleMirrorTest {
     private String primary;
     private String mirror;
 
-    /** Until a sync point covers the last write, a flush of the mirror would find the fault. */
     @BeforeEach
     void createIdleVm() throws IOException {
         var guest = cluster.createVmWithShell(VM_NAME, "{'level': 'component'}");
@@ -34,18 +32,7 @@ class IdleMirrorTest {
         vm.awaitMirrored();
         primary = cluster.serverOf(VM_NAME);
         mirror = cluster.otherServer(primary);
-
-        guest.runShell("sync; sync");
-        var map = ChangeMap.of(cluster.lab().diskCopy(primary, VM_NAME).file());
-        await("a sync point covers all writes")
-                .atMost(ClusterDriver.TIMEOUT)
-                .ignoreExceptions()
-                .until(() ->
-                        map.access(file -> {
-                            var point = file.readSyncPoint().orElseThrow().local();
-                            return point.equals(file.readHeader().current())
-                                    && file.changesSince(point).bytes() == 0;
-                        }));
+        vm.awaitIdle();
     }
 
     @AfterEach
@@ -54,9 +41,10 @@ class IdleMirrorTest {
         cluster.deleteVm(VM_NAME);
     }
 
-    @Test
-    void dropsMirrorWhoseDiskHasFailed() {
-        cluster.lab().injectFault(mirror, ComponentFault.DISK_ERROR);
+    @ParameterizedTest
+    @EnumSource(names = {"DISK_ERROR", "DISK_FULL"})
+    void dropsMirrorWhoseDiskHasFailed(ComponentFault fault) {
+        cluster.lab().injectFault(mirror, fault);
         cluster.awaitField(VM_NAME, "secondary", "^null$");
         cluster.repair(mirror);
 

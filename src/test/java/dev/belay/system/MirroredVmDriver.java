@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.TestVm;
+import dev.belay.qemu.disk.ChangeMap;
+import java.io.IOException;
 
 /**
  * Controls a VM whose disk is mirrored to a second server. The assertions run a disruption, such as
@@ -29,6 +31,21 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
                 });
         cluster.awaitReachable(guest);
         cluster.awaitSingleQemu(name);
+    }
+
+    /** Until a sync point covers the guest's last write, a flush would find any disk fault. */
+    void awaitIdle() throws IOException {
+        guest.runShell("sync; sync");
+        var map = ChangeMap.of(cluster.lab().diskCopy(cluster.serverOf(name), name).file());
+        await("a sync point covers all writes")
+                .atMost(ClusterDriver.TIMEOUT)
+                .ignoreExceptions()
+                .until(() ->
+                        map.access(file -> {
+                            var point = file.readSyncPoint().orElseThrow().local();
+                            return point.equals(file.readHeader().current())
+                                    && file.changesSince(point).bytes() == 0;
+                        }));
     }
 
     /**

@@ -11,6 +11,10 @@ import dev.belay.model.WireName;
  *     low disk space
  */
 public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {
+    /** The reason for a {@link Kind#DISK} that has failed, but can still be read. */
+    public static final String DISK_FULL =
+            "no free space left (remove orphaned disks with belay vm disks --remove)";
+
     private static final String PROBATION =
             "it works again, and counts as healthy after a waiting time. The fault was: ";
 
@@ -82,6 +86,10 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
 
     public boolean isOnProbation() {
         return reason.startsWith(PROBATION);
+    }
+
+    public boolean isFull() {
+        return reason.equals(DISK_FULL);
     }
 
     /** Returns whether VMs that use this component should run on another server. */

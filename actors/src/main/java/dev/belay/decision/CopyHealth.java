@@ -148,7 +148,8 @@ public record CopyHealth(
                         server,
                         replica.epoch(),
                         sequence,
-                        new CopyCheck(counter, check.verdict(), check.reason()));
+                        new CopyCheck(
+                                counter, check.verdict(), check.reason(), check.isDetached()));
         return with().trackedSince(trackedSince.or(() -> Optional.of(at)))
                 .copies(
                         Stream.concat(

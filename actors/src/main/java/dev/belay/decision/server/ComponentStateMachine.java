@@ -76,6 +76,10 @@ public record ComponentStateMachine(
                 // The reason tells, for example, that a rebuild has begun.
                 return with(reading, 0, 0);
             }
+            if (reading.isFull() != reported.offProbation().isFull()) {
+                // Only a full disk can still be the source of a sync.
+                return with(reading, 0, 0);
+            }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:
             // its new reading is reported, because a low-space warning may have appeared or
             // cleared.

@@ -200,7 +200,7 @@ public final class ServerStateMachine {
 
     /** A sensor that has stopped answering does not show that a failed part was replaced. */
     private static boolean isUnreadFault(Component stored, List<Component> readings) {
-        return stored.kind().describesRedundancy()
+        return (stored.kind().describesRedundancy() || stored.kind() == Component.Kind.DISK)
                 && stored.isUnhealthy()
                 && readings.stream().anyMatch(reading -> reading.hidesHealthOf(stored));
     }

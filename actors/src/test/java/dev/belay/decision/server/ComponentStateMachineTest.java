@@ -49,6 +49,21 @@ class ComponentStateMachineTest {
     }
 
     @Test
+    void fullDiskThatFailsOtherwiseNoLongerCountsAsFull() {
+        var full = new Component(Kind.DISK, "component", Health.FAILED, Component.DISK_FULL);
+        stateMachine = stateMachine.onReadings(List.of(full));
+
+        submitReadings(Kind.DISK, Health.FAILED, 1);
+        assertThat(stateMachine.reportedComponents().getFirst().isFull()).isFalse();
+
+        stateMachine = stateMachine.onReadings(List.of(full));
+        assertThat(stateMachine.reportedComponents()).containsExactly(full);
+
+        simulateSensorTimeouts(ComponentStateMachine.MISSED_POLLS_THRESHOLD);
+        assertThat(stateMachine.reportedComponents().getFirst().isFull()).isFalse();
+    }
+
+    @Test
     void failedSensorNeitherForgetsNorRepairsItsParts() {
         var unreadable = List.of(new Component(Kind.FAN, "", Health.UNKNOWN, "no answer"));
         submitReadings(Kind.FAN, Health.HEALTHY, 1);

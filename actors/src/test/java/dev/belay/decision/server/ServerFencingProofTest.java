@@ -223,6 +223,24 @@ class ServerFencingProofTest {
             assertThat(storedAfter(fault, List.of())).isEmpty();
         }
 
+        /** A restarted node needs a few polls to find that its disk still hangs. */
+        @Test
+        void keepsDiskFaultUntilTheDiskResponds() {
+            var hung =
+                    new Component(
+                            Component.Kind.DISK, "/srv", Component.Health.FAILED, "not responding");
+            var unread =
+                    new Component(
+                            Component.Kind.DISK,
+                            "/srv",
+                            Component.Health.UNKNOWN,
+                            "no response yet");
+            var repaired = new Component(Component.Kind.DISK, "/srv", Component.Health.HEALTHY, "");
+
+            assertThat(storedAfter(hung.onProbation(), List.of(unread))).containsExactly(hung);
+            assertThat(storedAfter(hung, List.of(repaired))).containsExactly(repaired);
+        }
+
         private static List<Component> storedAfter(Component stored, List<Component> readings) {
             var state =
                     applyServerEvents(

@@ -16,9 +16,6 @@ import java.util.Optional;
  * system hangs, {@link #poll} hangs too, and the caller treats that as a failure.
  */
 public final class DiskSensor implements Sensor {
-    private static final String FULL_MESSAGE =
-            "no free space left (remove orphaned disks with belay vm disks --remove)";
-
     /**
      * With less free space than this, the disk counts as full: guests would fill it in a moment.
      */
@@ -80,13 +77,17 @@ public final class DiskSensor implements Sensor {
             DiskStallDetector.writeProbe(disksDir);
             return findSpaceProblem(disksDir);
         } catch (IOException e) {
-            return Optional.of("not writable: " + e.getMessage());
+            // A copy-on-write file system needs free space even to overwrite the probe.
+            return Optional.of(
+                    String.valueOf(e.getMessage()).contains("No space left on device")
+                            ? Component.DISK_FULL
+                            : "not writable: " + e.getMessage());
         }
     }
 
     static Optional<String> findSpaceProblem(Path disksDir) {
         return disksDir.toFile().getUsableSpace() < MIN_FREE_BYTES
-                ? Optional.of(FULL_MESSAGE)
+                ? Optional.of(Component.DISK_FULL)
                 : Optional.empty();
     }
 

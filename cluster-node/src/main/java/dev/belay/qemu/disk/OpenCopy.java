@@ -173,20 +173,20 @@ public final class OpenCopy {
         }
     }
 
-    /** Returns a disk whose file the process has open, but no longer at the disk's path. */
-    public Optional<String> findDetachedDisk(long pid) {
+    /** Returns whether the process has a disk's file open, but no longer at the disk's path. */
+    public boolean isDetachedFrom(long pid) {
         try {
             var openFiles = ProcessFiles.of(pid);
             for (var disk : disks) {
                 if (openFiles.hasOnlyNamesakeOf(DiskCopyPaths.diskFile(directory, disk))) {
-                    return Optional.of(disk);
+                    return true;
                 }
             }
         } catch (IOException e) {
             // An exited process, a missing file and a failed disk are all detected elsewhere.
             log.debug("Could not compare the open files with {}: {}", directory, e.toString());
         }
-        return Optional.empty();
+        return false;
     }
 
     /** Returns whether the cluster log accepts reports about this copy. */

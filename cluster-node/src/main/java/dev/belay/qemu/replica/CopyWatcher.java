@@ -64,8 +64,10 @@ public final class CopyWatcher implements CopyListener {
     private volatile boolean isStopped;
     private volatile boolean haveWritersExited;
 
-    /** Used only by the worker. */
+    /** Used only by the worker, like the next field. */
     private Optional<VmInput.CopyChecked> lastReport = Optional.empty();
+
+    private boolean isDetached;
 
     CopyWatcher(Replica replica, Consumer<ReplicaEvent> listener) {
         this.replica = replica;
@@ -113,13 +115,9 @@ public final class CopyWatcher implements CopyListener {
             attempt(() -> {
                 ensureOpen.run();
                 var open = withPendingChanges();
-                // Look first, so that the check can tell whether the file was replaced instead.
-                var detachedDisk = findDetachedDisk(open);
                 var result = isStampDue ? open.advanceIfWritten() : open.check();
+                isDetached = isDetached || findDetachment(open);
                 result.ifPresent(check -> report(check, false));
-                if (result.filter(check -> !check.verdict().isLost()).isPresent()) {
-                    detachedDisk.ifPresent(this::reportDetached);
-                }
             });
             try {
                 if (!wakeUps.tryAcquire(CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -136,22 +134,16 @@ public final class CopyWatcher implements CopyListener {
     }
 
     /**
-     * A file stays unusable if its file system was detached and mounted again. The peer of an idle
-     * guest gets no write that would reveal this.
+     * A file stays unusable if its file system was detached and mounted again. An idle guest makes
+     * no request that would reveal this.
      */
-    private Optional<String> findDetachedDisk(OpenCopy open) {
+    private boolean findDetachment(OpenCopy open) throws IOException {
         return replica.manifest()
-                .storage()
-                .filter(_ -> replica.isPeer())
-                .flatMap(daemon -> open.findDetachedDisk(daemon.program().pid()));
-    }
-
-    private void reportDetached(String disk) {
-        listener.accept(
-                new ReplicaEvent.DiskFailed(
-                        replica.replicaId(),
-                        disk,
-                        "its file system was mounted again while the disk was in use"));
+                        .storage()
+                        .filter(daemon -> open.isDetachedFrom(daemon.program().pid()))
+                        .isPresent()
+                // A replaced file looks the same to the daemon, but still works.
+                && !open.peek().verdict().isLost();
     }
 
     /** A disk that cannot be read says nothing about its contents, and is reported elsewhere. */
@@ -179,9 +171,15 @@ public final class CopyWatcher implements CopyListener {
     }
 
     /** The stamps in between are not reported, to keep the cluster log small. */
-    private void report(CopyCheck check, boolean isClosing) {
+    private void report(CopyCheck found, boolean isClosing) {
+        var check = isDetached && !isClosing ? found.detached() : found;
         boolean isRepeat =
-                lastReport.filter(last -> last.check().hasSameFinding(check)).isPresent();
+                lastReport
+                        .map(VmInput.CopyChecked::check)
+                        .filter(last ->
+                                last.hasSameFinding(check)
+                                        && last.isDetached() == check.isDetached())
+                        .isPresent();
         if (copy.filter(OpenCopy::isTracked).isEmpty() || (isRepeat && !isClosing)) {
             return;
         }
@@ -191,6 +189,9 @@ public final class CopyWatcher implements CopyListener {
                     replica.replicaId(),
                     check.verdict(),
                     check.reason());
+        }
+        if (check.isDetached()) {
+            log.warn("The disk of {} was mounted again while it was in use", replica.replicaId());
         }
         var report = new VmInput.CopyChecked(replica.replicaId(), BootClock.nanos(), check);
         repeats.removeIf(repeat -> repeat.report instanceof VmInput.CopyChecked);
@@ -203,7 +204,8 @@ public final class CopyWatcher implements CopyListener {
             repeat.checks++;
             boolean isBadVerdict =
                     repeat.report instanceof VmInput.CopyChecked checked
-                            && checked.check().verdict() != CopyVerdict.SOUND;
+                            && (checked.check().verdict() != CopyVerdict.SOUND
+                                    || checked.check().isDetached());
             if (Integer.bitCount(repeat.checks) == 1
                     || (isBadVerdict && repeat.checks % MAX_CHECKS_BETWEEN_REPEATS == 0)) {
                 send(repeat.report);

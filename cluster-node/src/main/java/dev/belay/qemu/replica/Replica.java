@@ -174,7 +174,7 @@ public final class Replica {
     }
 
     /** Returns true if the replica is the mirror or secondary of a primary on another server. */
-    boolean isPeer() {
+    private boolean isPeer() {
         return pairRole instanceof PairRole.Secondary;
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.explanation;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerState.Maintenance;
@@ -7,8 +8,10 @@ import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.vm.lifecycle.VmRecovery;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.FailingOver;
@@ -101,7 +104,7 @@ public record VmEvacuationStatus(
                     Optional.of(statusWhileRunning(s, maintenance, view));
             case Running s
                     when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
-                    Optional.of(inProgress(vmName, "dropping its mirror on this server"));
+                    Optional.of(statusOfMirror(s, server, view));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.replicaId(), server)
@@ -306,9 +309,66 @@ public record VmEvacuationStatus(
                         server);
     }
 
+    private static VmEvacuationStatus statusOfMirror(
+            Running state, ServerName server, ClusterView view) {
+        if (state.vm().diskLender().isPresent()) {
+            return blocked(
+                    state.name(),
+                    "it is running on its disk copy on this server, which is the only one that is up to date. Let it migrate here and get a new mirror first: belay server activate "
+                            + server);
+        }
+        if (!PairDisks.mustKeepPeer(state, view)) {
+            return inProgress(state.name(), "dropping its mirror on this server");
+        }
+        return EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
+                ? inProgress(state.name(), "keeping its mirror until it has left its faulty disk")
+                : statusWithFaultyOwnDisk(state, server, view);
+    }
+
+    private static VmEvacuationStatus statusWithFaultyOwnDisk(
+            Present state, ServerName peerServer, ClusterView view) {
+        var problem =
+                "it needs its disk copy on server %s, because %s"
+                        .formatted(
+                                peerServer, PairDisks.reasonToKeepPeer(state, view).orElseThrow());
+        var primary = ReplicaIds.current(state).orElseThrow();
+        boolean isRepaired =
+                !PairDisks.isDetached(state.vm(), primary)
+                        && PairDisks.failedDisk(primary.server(), view)
+                                .filter(Component::isOnProbation)
+                                .isPresent();
+        if (isRepaired) {
+            return inProgress(
+                    state.name(),
+                    problem
+                            + ". That disk works again, and counts as healthy after a waiting time");
+        }
+        var peerFault = PairDisks.peerFault(state, view);
+        var advice =
+                peerFault.isEmpty() && PairEligibility.areAllDisksMirrored(state.vm())
+                        ? "Repair that disk, stop the VM, or let it move first: belay server activate "
+                                + peerServer
+                        : "Repair the faulty disk, or stop the VM";
+        return blocked(
+                state.name(),
+                "%s%s. %s"
+                        .formatted(
+                                problem,
+                                peerFault.map(". But %s too"::formatted).orElse(""),
+                                advice));
+    }
+
     private static VmEvacuationStatus statusInLockstep(
             Lockstep state, ServerName peerServer, String activity, ClusterView view) {
         var vmName = state.name();
+        var secondaryFault = PairDisks.peerFault(state, view);
+        if (PairDisks.mustKeepPeer(state, view)
+                && (view.isInMaintenance(state.secondary().server())
+                        || peerServer.equals(state.primary().server())
+                        || secondaryFault.isPresent())
+                && !EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
+            return statusWithFaultyOwnDisk(state, state.secondary().server(), view);
+        }
         if (view.isInMaintenance(peerServer)
                 && EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
             return inProgress(
@@ -322,9 +382,8 @@ public record VmEvacuationStatus(
                     "its other server, %s, is also in maintenance mode, and no third server has capacity for a secondary. Stop the VM, or run: belay server activate %s"
                             .formatted(peerServer, peerServer));
         }
-        if (peerServer.equals(state.secondary().server())
-                && EvacuationPolicy.hasSecondaryOnFailedDisk(state, view)) {
-            var problem = "the disk of its other server, %s, has failed".formatted(peerServer);
+        if (peerServer.equals(state.secondary().server()) && secondaryFault.isPresent()) {
+            var problem = secondaryFault.get();
             return EvacuationPolicy.hasThirdServerWithCapacity(state, view)
                     ? inProgress(vmName, problem + ", so a third server will host its secondary")
                     : blocked(vmName, problem + ". Repair that disk, or stop the VM");

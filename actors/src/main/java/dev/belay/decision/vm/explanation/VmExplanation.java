@@ -9,6 +9,7 @@ import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.placement.UnreachablePairs;
@@ -88,7 +89,7 @@ public final class VmExplanation {
         return protection == Protection.PROTECTED
                         && (!describeProblem(state).isEmpty()
                                 || CopyExplanation.lostCopyInUse(state).isPresent()
-                                || !describeFailedPeerDisk(state, view).isEmpty())
+                                || !describeFaultyDisks(state, view).isEmpty())
                 ? Protection.DEGRADED
                 : protection;
     }
@@ -167,7 +168,7 @@ public final class VmExplanation {
                         + CopyExplanation.lostCopyInUse(state)
                                 .map(copy -> " " + CopyExplanation.describe(copy))
                                 .orElse("")
-                        + describeFailedPeerDisk(state, view)
+                        + describeFaultyDisks(state, view)
                         + describeUnhealthyServer(state, view)
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
@@ -182,13 +183,15 @@ public final class VmExplanation {
                 : text;
     }
 
-    /** Such a peer is kept only while the VM's own disk or copy is faulty too. */
-    private static String describeFailedPeerDisk(VmState state, ClusterView view) {
-        return ReplicaIds.syncedPair(state)
-                .map(pair -> pair.peer().server())
-                .filter(server -> EvacuationPolicy.failedDisk(server, view).isPresent())
-                .map(" The disk of its second copy, on server %s, has failed."::formatted)
-                .orElse("");
+    /** Belay ends each of these states at once, unless the other copy cannot take over. */
+    private static String describeFaultyDisks(VmState state, ClusterView view) {
+        var own =
+                PairDisks.reasonToKeepPeer(state, view)
+                        .map(" It cannot rely on its own disk copy, because %s."::formatted);
+        var peer =
+                PairDisks.peerFault(state, view)
+                        .map(" It cannot rely on its second disk copy, because %s."::formatted);
+        return own.orElse("") + peer.orElse("");
     }
 
     private static String describeStorageHazard(VmState state) {
@@ -249,7 +252,9 @@ public final class VmExplanation {
 
     private static String describeEvacuationPlan(Running state, ClusterView view) {
         if (!EvacuationPolicy.shouldLeaveServer(state.vm(), state.replicaId().server(), view)) {
-            return "The VM stays there, because its mirror covers this failure.";
+            return PairDisks.peerFault(state, view).isPresent()
+                    ? "The VM stays there, because it cannot use its mirror."
+                    : "The VM stays there, because its mirror covers this failure.";
         }
         return EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
                 ? "The VM will be live-migrated to another server."

@@ -9,6 +9,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
@@ -58,7 +59,7 @@ final class BorrowedDisks {
                         && (isRetry
                                 || priorRefusals.isEmpty()
                                 || state.vm().pairingAttempts().declinedCopy().isPresent())
-                        && !isDamaged(state.vm(), mirror)
+                        && !isUnusable(state.vm(), mirror)
                         && migrationRefusal(state, mirror, builder.context()).isEmpty();
         return canLeave
                 ? Optional.of(
@@ -73,8 +74,9 @@ final class BorrowedDisks {
                 : Optional.empty();
     }
 
-    private static boolean isDamaged(Vm vm, ReplicaId mirror) {
-        return vm.copyHealth().checkOf(mirror).verdict() == CopyVerdict.DAMAGED;
+    private static boolean isUnusable(Vm vm, ReplicaId mirror) {
+        return vm.copyHealth().checkOf(mirror).verdict() == CopyVerdict.DAMAGED
+                || PairDisks.isDetached(vm, mirror);
     }
 
     private static boolean usesUnhealthyComponent(
@@ -133,7 +135,7 @@ final class BorrowedDisks {
         if (unhealthyComponent.isEmpty()
                 || !ServerEligibility.canContinueWithoutPeer(context.view(), state.replicaId())
                 || !ServerEligibility.canContinueWithoutPeer(context.view(), mirror)
-                || isDamaged(state.vm(), mirror)) {
+                || isUnusable(state.vm(), mirror)) {
             return cancelPairing(builder, List.of());
         }
         builder.addEvent(
@@ -155,7 +157,10 @@ final class BorrowedDisks {
         var context = builder.context();
         if (!ServerEligibility.isIncarnationLive(context.view(), primary)
                 || !ServerEligibility.isIncarnationLive(context.view(), mirror)
-                || isDamaged(builder.vm(), mirror)) {
+                || isUnusable(builder.vm(), mirror)
+                // A restart can use the repaired copy, which borrowing would outdate.
+                || (PairDisks.isDetached(builder.vm(), primary)
+                        && PairDisks.isUnreadable(builder.vm(), mirror, context.view()))) {
             return Optional.empty();
         }
         // Ignoring the disk failure for now is safe, because the server reports it again.

@@ -6,6 +6,7 @@ import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
@@ -88,11 +89,11 @@ final class ConversionPlanner {
         if (!target.get().name().equals(mirror.server())) {
             return replaceMirror(builder, state, purpose, target.get());
         }
-        return mayDiffer(state.vm(), mirror)
-                ? VmMirror.dropMirror(
-                        builder,
-                        primary,
-                        "its disk copy must be resynced before a guest runs on it")
+        // A copy that may differ is still better than one on a faulty disk.
+        boolean isEscape = purpose == PairPurpose.MIGRATION && PairDisks.mustKeepPeer(state, view);
+        return mayDiffer(state.vm(), mirror) && !isEscape
+                ? VmMirror.dropMirrorIfSafe(
+                        builder, state, "its disk copy must be resynced before a guest runs on it")
                 : MirrorConversion.begin(builder, primary, mirror, purpose);
     }
 
@@ -178,6 +179,7 @@ final class ConversionPlanner {
                 && !vm.spec().usesFastPath()
                 && vm.spec().adopted().isEmpty()
                 && !mayDiffer(vm, source)
+                && !PairDisks.isDetached(vm, source)
                 && !view.isInMaintenance(source.server())
                 && EvacuationPolicy.unhealthyDisk(source.server(), view).isEmpty()
                 && ServerEligibility.canContinueWithoutPeer(view, source)

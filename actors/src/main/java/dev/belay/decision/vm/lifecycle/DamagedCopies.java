@@ -4,10 +4,10 @@ import dev.belay.decision.CopyHealth;
 import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -37,17 +37,36 @@ final class DamagedCopies {
     static VmDecisionBuilder react(VmDecisionBuilder builder) {
         var vm = builder.vm();
         if (builder.state() instanceof Syncing syncing) {
-            return vm.diskLender().isEmpty() ? abortIfDamaged(builder, syncing) : builder;
+            return PairDisks.detachment(vm, syncing.secondary())
+                    .map(reason -> VmPairing.abortSync(builder, syncing, reason, false))
+                    .orElseGet(() ->
+                            vm.diskLender().isEmpty() ? abortIfDamaged(builder, syncing) : builder);
+        }
+        if (builder.state() instanceof Running running && hasNoOpenCopy(running, builder.view())) {
+            return VmRecovery.killForRestart(
+                    builder,
+                    running.replicaId(),
+                    "each disk that it could use was mounted again while it was in use",
+                    true);
         }
         return ReplicaIds.syncedPair(builder.state())
                 .map(pair ->
                         loserOf(vm, pair)
                                 .filter(loser ->
                                         verdictOf(vm, loser) == CopyVerdict.DAMAGED
-                                                || !mustAwaitRepair(pair, loser, builder.view()))
+                                                || !mustAwaitRepair(
+                                                        vm, pair, loser, builder.view()))
                                 .map(loser -> leave(builder, loser, reason(vm, loser)))
-                                .orElseGet(() -> leavePeerOnFailedDisk(builder, pair)))
+                                .orElseGet(() -> leaveFaultyDisk(builder, pair)))
                 .orElse(builder);
+    }
+
+    /** No repair can help such a guest, whose next request would fail. */
+    private static boolean hasNoOpenCopy(Running state, ClusterView view) {
+        var vm = state.vm();
+        return vm.mirror().filter(mirror -> PairDisks.isDetached(vm, mirror)).isPresent()
+                && (vm.diskLender().isPresent() || PairDisks.isDetached(vm, state.replicaId()))
+                && ServerEligibility.isEligibleToRun(view, state.replicaId());
     }
 
     /**
@@ -55,22 +74,26 @@ final class DamagedCopies {
      * still have an up-to-date copy, although its files look deleted while it is unmounted.
      */
     private static boolean mustAwaitRepair(
-            ReplicaIds.Pair pair, ReplicaId loser, ClusterView view) {
-        return EvacuationPolicy.failedDisk(pair.peer().server(), view).isPresent()
-                && (loser.equals(pair.primary())
-                        || EvacuationPolicy.failedDisk(pair.primary().server(), view).isPresent());
+            Vm vm, ReplicaIds.Pair pair, ReplicaId loser, ClusterView view) {
+        return PairDisks.isFaulty(vm, pair.peer(), view)
+                && (loser.equals(pair.primary()) || PairDisks.isFaulty(vm, pair.primary(), view));
     }
 
-    /**
-     * Returns whether dropping the peer for this report would leave only a copy on a failed disk.
-     * The report is repeated, and the primary itself reports any write that the peer misses.
-     */
-    static boolean mustKeepPeer(Present state, VmInput.DiskFailed report, ClusterView view) {
-        return ReplicaIds.syncedPair(state)
-                .filter(pair -> pair.peer().equals(report.replicaId()))
-                .flatMap(pair -> EvacuationPolicy.failedDisk(pair.primary().server(), view))
-                .filter(disk -> !disk.isOnProbation())
-                .isPresent();
+    /** Only a resync opens a detached copy again, and it needs a source that can be read. */
+    private static VmDecisionBuilder leaveFaultyDisk(
+            VmDecisionBuilder builder, ReplicaIds.Pair pair) {
+        var vm = builder.vm();
+        var view = builder.view();
+        return PairDisks.detachment(vm, pair.peer())
+                .filter(_ ->
+                        !PairDisks.isUnreadable(vm, pair.primary(), view)
+                                && verdictOf(vm, pair.primary()) != CopyVerdict.DAMAGED)
+                .map(reason -> leave(builder, pair.peer(), reason))
+                .or(() ->
+                        PairDisks.detachment(vm, pair.primary())
+                                .filter(_ -> !PairDisks.isFaulty(vm, pair.peer(), view))
+                                .map(reason -> leave(builder, pair.primary(), reason)))
+                .orElseGet(() -> leavePeerOnFailedDisk(builder, pair));
     }
 
     /**
@@ -83,9 +106,10 @@ final class DamagedCopies {
         var server = pair.peer().server();
         boolean isPrimarySound =
                 verdictOf(builder.vm(), pair.primary()) == CopyVerdict.SOUND
+                        && !PairDisks.isDetached(builder.vm(), pair.primary())
                         && EvacuationPolicy.unhealthyDisk(pair.primary().server(), builder.view())
                                 .isEmpty();
-        return EvacuationPolicy.failedDisk(server, builder.view())
+        return PairDisks.failedDisk(server, builder.view())
                 .filter(_ -> isPrimarySound)
                 .map(disk ->
                         "on server %s, %s"
@@ -100,7 +124,7 @@ final class DamagedCopies {
             case Lockstep lockstep -> split(builder, lockstep, loser, reason);
             case Running running when loser.equals(running.replicaId()) ->
                     leaveOwnCopy(builder, running, reason);
-            case Running running -> VmMirror.dropMirrorIfSafe(builder, running, reason);
+            case Running running -> VmMirror.dropFailedMirror(builder, running, reason);
             default -> builder;
         };
     }

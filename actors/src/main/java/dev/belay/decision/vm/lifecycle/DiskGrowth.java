@@ -5,6 +5,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -43,6 +44,7 @@ public final class DiskGrowth {
         }
         boolean isStorageFailing =
                 state.vm().diskLender().isPresent()
+                        || PairDisks.mustKeepPeer(state, view)
                         || ReplicaIds.current(state)
                                 .flatMap(replicaId ->
                                         EvacuationPolicy.unhealthyDisk(replicaId.server(), view))

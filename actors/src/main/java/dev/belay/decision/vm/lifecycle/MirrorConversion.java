@@ -1,6 +1,5 @@
 package dev.belay.decision.vm.lifecycle;
 
-import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.MirrorStep;
@@ -9,6 +8,7 @@ import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Running;
@@ -258,11 +258,7 @@ final class MirrorConversion {
             return abort(builder, state, reason);
         }
         var view = builder.view();
-        if (EvacuationPolicy.unhealthyDisk(state.primary().server(), view)
-                        .filter(disk ->
-                                disk.kind() == Component.Kind.DISK
-                                        && disk.health() == Component.Health.FAILED)
-                        .isPresent()
+        if (PairDisks.isFaulty(state.vm(), state.primary(), view)
                 && ServerEligibility.canContinueWithoutPeer(view, state.secondary())) {
             // Dropping the mirror would leave the VM with the failed disk.
             return VmRecovery.killForRestart(

@@ -6,6 +6,7 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
@@ -94,11 +95,8 @@ public final class VmMigration {
             return Optional.of("the VM's local disk is on server " + replicaId.server());
         }
         if (state instanceof Lockstep lockstep && lockstep.secondary().server().equals(target)) {
-            if (EvacuationPolicy.hasSecondaryOnFailedDisk(lockstep, context.view())) {
-                return Optional.of("its disk has failed");
-            }
             return ServerEligibility.canContinueWithoutPeer(context.view(), lockstep.secondary())
-                    ? Optional.empty()
+                    ? PairDisks.peerFault(lockstep, context.view())
                     : Optional.of("not responding");
         }
         var purpose =

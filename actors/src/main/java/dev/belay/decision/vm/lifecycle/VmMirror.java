@@ -4,6 +4,7 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -88,7 +89,10 @@ final class VmMirror {
                     // triggers the failover.
                     Optional.of(
                             ServerEligibility.isEligibleToRun(context.view(), reporter)
-                                    ? dropMirror(builder, state.replicaId(), reason).build()
+                                    ? restartIfMirrorIsLastCopy(builder, state, mirror)
+                                            .orElseGet(() ->
+                                                    dropMirror(builder, state.replicaId(), reason))
+                                            .build()
                                     : VmDecisionBuilder.ignored("its server is down or suspect"));
             case VmInput.PeerLost(var reporter, _, _) when reporter.equals(mirror) ->
                     Optional.of(
@@ -141,7 +145,9 @@ final class VmMirror {
             case VmInput.Tick _ when state.vm().isChangingHardware() ->
                     Optional.of(
                             dropMirrorIfSafe(builder, state, "a disk is being resized").build());
-            case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->
+            case VmInput.Tick _
+                    when context.view().isInMaintenance(mirror.server())
+                            && !PairDisks.mustKeepPeer(state, context.view()) ->
                     Optional.of(
                             dropMirrorIfSafe(
                                             builder,
@@ -159,8 +165,40 @@ final class VmMirror {
                     Optional.of(ConversionPlanner.retry(builder, state).build());
             default ->
                     VmSolo.failureReason(input, mirror)
-                            .map(reason -> dropMirrorIfSafe(builder, state, reason).build());
+                            .map(reason ->
+                                    restartIfMirrorIsLastCopy(builder, state, mirror)
+                                            .orElseGet(
+                                                    () -> dropFailedMirror(builder, state, reason))
+                                            .build());
         };
+    }
+
+    /**
+     * If the guest cannot use its own disk either, dropping a detached mirror would outdate the
+     * only copy on a working disk. No write that it missed is acknowledged yet, so the VM can
+     * restart there.
+     */
+    private static Optional<VmDecisionBuilder> restartIfMirrorIsLastCopy(
+            VmDecisionBuilder builder, Running state, ReplicaId mirror) {
+        return Optional.of(state.replicaId())
+                .filter(primary ->
+                        PairDisks.isDetached(state.vm(), mirror)
+                                && PairDisks.isUnreadable(state.vm(), primary, builder.view())
+                                && ServerEligibility.isEligibleToRun(builder.view(), primary))
+                .map(primary ->
+                        VmRecovery.killForRestart(
+                                builder,
+                                primary,
+                                "neither of its open disk copies can be written",
+                                true));
+    }
+
+    /** Drops a working mirror, unless the VM's own disk is faulty. */
+    static VmDecisionBuilder dropMirrorIfSafe(
+            VmDecisionBuilder builder, Running state, String reason) {
+        return PairDisks.mustKeepPeer(state, builder.view())
+                ? builder
+                : dropFailedMirror(builder, state, reason);
     }
 
     /**
@@ -170,7 +208,7 @@ final class VmMirror {
      * <p>Keeping the mirror is safe, because the reason for dropping it will be reported or
      * detected again.
      */
-    static VmDecisionBuilder dropMirrorIfSafe(
+    static VmDecisionBuilder dropFailedMirror(
             VmDecisionBuilder builder, Running state, String reason) {
         // A VM that has borrowed the mirror's disks must keep the mirror, because it is the only
         // up-to-date copy.

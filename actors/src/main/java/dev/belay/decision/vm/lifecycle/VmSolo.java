@@ -9,6 +9,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
@@ -26,6 +27,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Splits a lockstep pair. One replica, the winner, continues alone ("solo"), and the loser is
@@ -79,7 +81,7 @@ final class VmSolo {
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
                             && !isOnlySecondaryDamaged(state)
-                            && !EvacuationPolicy.hasSecondaryOnFailedDisk(state, context.view())
+                            && PairDisks.peerFault(state, context.view()).isEmpty()
                             && ServerEligibility.canContinueWithoutPeer(
                                     context.view(), secondary) ->
                     handOver(state, context, userRequested).build();
@@ -160,14 +162,9 @@ final class VmSolo {
     private static boolean shouldIgnorePeerLoss(
             Lockstep state, VmDecisionContext context, ReplicaId reporter) {
         return reporter.equals(state.secondary())
-                && state.spec().isMirrored()
-                && hasFailedDisk(reporter, context)
-                && !hasFailedDisk(state.primary(), context)
+                && PairDisks.isFaulty(state.vm(), reporter, context.view())
+                && !PairDisks.mustKeepPeer(state, context.view())
                 && ServerEligibility.canContinueWithoutPeer(context.view(), state.primary());
-    }
-
-    private static boolean hasFailedDisk(ReplicaId replicaId, VmDecisionContext context) {
-        return EvacuationPolicy.failedDisk(replicaId.server(), context.view()).isPresent();
     }
 
     private static boolean isCurrentPair(Lockstep state, ReplicaId replica, ReplicaId peer) {
@@ -278,16 +275,14 @@ final class VmSolo {
     }
 
     static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
-        var obstacle = VmMigration.disputeObstacle(state.vm());
+        var obstacle =
+                VmMigration.disputeObstacle(state.vm())
+                        .or(() ->
+                                PairDisks.peerFault(state, context.view())
+                                        .filter(_ -> state instanceof Lockstep));
         if (obstacle.isPresent()) {
             return conflict(
                     "Cannot switch over VM '%s': %s".formatted(state.name(), obstacle.get()));
-        }
-        if (state instanceof Lockstep lockstep
-                && EvacuationPolicy.hasSecondaryOnFailedDisk(lockstep, context.view())) {
-            return conflict(
-                    "Cannot switch over VM '%s' because the disk of its secondary's server, %s, has failed"
-                            .formatted(state.name(), lockstep.secondary().server()));
         }
         return state instanceof Lockstep lockstep
                         && !isOnlySecondaryDamaged(lockstep)
@@ -359,6 +354,11 @@ final class VmSolo {
                     builder, state.primary(), state.secondary(), PairPurpose.MIRROR);
         }
         return selectWinner(builder.context(), state)
+                // Only a stop cannot wait for the primary's disk to be repaired.
+                .filter(winner ->
+                        winner.equals(state.secondary())
+                                || !builder.vm().shouldRun()
+                                || !PairDisks.mustKeepPeer(state, builder.view()))
                 .map(winner ->
                         goSolo(
                                 builder,
@@ -385,14 +385,18 @@ final class VmSolo {
                 .addAction(new VmAction.StopReplica(replicaId, kill));
     }
 
+    /** Prefers the primary, unless only its disk is faulty. */
     private static Optional<ReplicaId> selectWinner(VmDecisionContext context, Lockstep state) {
-        return ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
-                ? Optional.of(state.primary())
-                : Optional.of(state.secondary())
-                        .filter(_ -> !isOnlySecondaryDamaged(state))
-                        .filter(secondary ->
-                                ServerEligibility.canContinueWithoutPeer(
-                                        context.view(), secondary));
+        var view = context.view();
+        var byPreference =
+                PairDisks.mustKeepPeer(state, view) && PairDisks.peerFault(state, view).isEmpty()
+                        ? Stream.of(state.secondary(), state.primary())
+                        : Stream.of(state.primary(), state.secondary());
+        return byPreference
+                .filter(replica ->
+                        replica.equals(state.primary()) || !isOnlySecondaryDamaged(state))
+                .filter(replica -> ServerEligibility.canContinueWithoutPeer(view, replica))
+                .findFirst();
     }
 
     private static ReplicaId loserOf(Lockstep state, ReplicaId winner) {

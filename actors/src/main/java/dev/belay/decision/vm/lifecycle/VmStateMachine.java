@@ -96,10 +96,6 @@ public final class VmStateMachine {
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
             case Running s when input instanceof VmInput.DevicesPlugged report ->
                     HotplugSteps.onDevicesPlugged(s, context, report);
-            case Present s
-                    when input instanceof VmInput.DiskFailed report
-                            && DamagedCopies.mustKeepPeer(s, report, context.view()) ->
-                    VmDecisionBuilder.ignored("the primary's disk has failed too");
             case Present s when input instanceof VmInput.GuestDelayed report ->
                     VmSlowPeer.onGuestDelayed(s, context, report);
             case Present s when input instanceof VmInput.GuestCheckSeen report ->

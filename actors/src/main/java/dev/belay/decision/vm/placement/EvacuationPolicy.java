@@ -77,10 +77,11 @@ public final class EvacuationPolicy {
 
     /**
      * Returns whether the VM should rely on its mirror instead of migrating. A migration would drop
-     * the mirror first, leaving the only up-to-date disks on the unhealthy server.
+     * the mirror first, leaving the only up-to-date disks on the unhealthy server. A mirror in
+     * maintenance cannot take the guest.
      */
     private static boolean isProtectedByMirror(Vm vm, ServerName server, ClusterView view) {
-        return vm.mirror().isPresent()
+        return vm.mirror().filter(mirror -> !view.isInMaintenance(mirror.server())).isPresent()
                 && (PairEligibility.areAllDisksMirrored(vm)
                         || unhealthyDisk(server, view).isPresent());
     }
@@ -95,13 +96,6 @@ public final class EvacuationPolicy {
                         serverView
                                 .worstUnhealthyComponent(Kind.DISK)
                                 .or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
-    }
-
-    /** Returns the server's disk storage if it cannot be written. */
-    public static Optional<Component> failedDisk(ServerName server, ClusterView view) {
-        return view.server(server)
-                .flatMap(serverView -> serverView.worstUnhealthyComponent(Kind.DISK))
-                .filter(disk -> disk.health() == Component.Health.FAILED);
     }
 
     public static boolean isReadyToMigrate(Vm vm, ReplicaId replicaId, ClusterView view) {
@@ -119,23 +113,24 @@ public final class EvacuationPolicy {
     public static Optional<ReplicaId> replicaToKeepIfPairMustSplit(
             Lockstep state, ClusterView view) {
         boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
+        boolean isSecondaryFaulty = PairDisks.peerFault(state, view).isPresent();
+        boolean isPrimaryFaulty = PairDisks.mustKeepPeer(state, view);
         boolean secondaryMustLeave =
-                isDepartureRequested(state.vm(), state.secondary().server(), view)
-                        || (primaryMustLeave && hasSecondaryOnFailedDisk(state, view));
-        if (primaryMustLeave && secondaryMustLeave) {
+                view.isInMaintenance(state.secondary().server())
+                        || (primaryMustLeave && isSecondaryFaulty)
+                        // A guest leaves a faulty disk first, and then goes where it was asked to.
+                        || (state.vm().shouldMigrateFrom(state.secondary().server())
+                                && (!isPrimaryFaulty || isSecondaryFaulty));
+        if (secondaryMustLeave) {
             return Optional.of(state.primary())
-                    .filter(_ -> hasThirdServerWithCapacity(state, view));
+                    .filter(_ ->
+                            !(primaryMustLeave || isPrimaryFaulty)
+                                    || hasThirdServerWithCapacity(state, view));
         }
-        if (primaryMustLeave == secondaryMustLeave) {
-            return Optional.of(state.secondary()).filter(_ -> isSecondaryHealthier(state, view));
-        }
-        return Optional.of(primaryMustLeave ? state.secondary() : state.primary());
-    }
-
-    /** A planned handover to such a secondary would give up the only copy that can be written. */
-    public static boolean hasSecondaryOnFailedDisk(Lockstep state, ClusterView view) {
-        return state.spec().isMirrored()
-                && failedDisk(state.secondary().server(), view).isPresent();
+        return Optional.of(state.secondary())
+                .filter(_ ->
+                        primaryMustLeave
+                                || (!isSecondaryFaulty && isSecondaryHealthier(state, view)));
     }
 
     private static boolean isSecondaryHealthier(Lockstep state, ClusterView view) {

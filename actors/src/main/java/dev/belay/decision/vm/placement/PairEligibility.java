@@ -65,6 +65,9 @@ public final class PairEligibility {
         Predicate<ServerView> isEligible =
                 server ->
                         refusal(vm, purpose, view, source.orElseThrow(), server, priorRefusals)
+                                .or(() ->
+                                        PairDisks.syncRefusal(
+                                                vm, sourceReplica, server.name(), view))
                                 .isEmpty();
         var otherServers =
                 ServerEligibility.rankServers(vm.spec(), view)
@@ -102,6 +105,12 @@ public final class PairEligibility {
                                                 source.orElseThrow(),
                                                 server,
                                                 priorRefusals)
+                                                .or(() ->
+                                                        PairDisks.syncRefusal(
+                                                                vm,
+                                                                sourceReplica,
+                                                                server.name(),
+                                                                view))
                                                 .stream())
                                 .toList());
     }
@@ -133,6 +142,11 @@ public final class PairEligibility {
                 .or(() -> compatibilityRefusal(vm.spec(), purpose, source, target))
                 .or(() -> tscScalingRefusal(vm.spec(), purpose, view.servers(), source, target))
                 .or(() -> healthRefusal(vm, purpose, source, target))
+                .or(() ->
+                        vm.mirror()
+                                .filter(mirror -> mirror.server().equals(target.name()))
+                                .flatMap(mirror -> PairDisks.detachment(vm, mirror))
+                                .map(reason -> new PlacementRefusal(target.name(), reason, false)))
                 .or(() ->
                         PeerSlowness.reason(vm, source, target)
                                 .filter(_ -> purpose != PairPurpose.MIGRATION)

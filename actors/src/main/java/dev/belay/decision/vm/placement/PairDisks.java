@@ -1,0 +1,94 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.Component;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
+import java.util.Optional;
+
+/**
+ * Judges whether each member of a pair can store the guest's writes. No planned step moves a guest
+ * to a faulty disk, or leaves it with only a faulty one (safety rule 47).
+ */
+public final class PairDisks {
+    private PairDisks() {}
+
+    /** Returns the server's disk storage if it cannot be written. */
+    public static Optional<Component> failedDisk(ServerName server, ClusterView view) {
+        return view.server(server)
+                .flatMap(serverView -> serverView.worstUnhealthyComponent(Component.Kind.DISK))
+                .filter(disk -> disk.health() == Component.Health.FAILED);
+    }
+
+    /** Describes the fault of a replica's mirrored disks. A disk on probation still has it. */
+    public static Optional<String> fault(Vm vm, ReplicaId replica, ClusterView view) {
+        var server = replica.server();
+        return failedDisk(server, view)
+                .filter(_ -> vm.spec().isMirrored())
+                .map(disk ->
+                        (disk.isFull()
+                                        ? "the disk on server %s is full"
+                                        : "the disk on server %s has failed")
+                                .formatted(server))
+                .or(() -> detachment(vm, replica));
+    }
+
+    public static boolean isFaulty(Vm vm, ReplicaId replica, ClusterView view) {
+        return fault(vm, replica, view).isPresent();
+    }
+
+    public static Optional<String> detachment(Vm vm, ReplicaId replica) {
+        return Optional.of(replica.server())
+                .filter(_ -> isDetached(vm, replica))
+                .map("the disk on server %s was mounted again while it was in use"::formatted);
+    }
+
+    public static boolean isDetached(Vm vm, ReplicaId replica) {
+        return vm.copyHealth().checkOf(replica).isDetached();
+    }
+
+    /** Returns whether the replica cannot even be the source of a sync. A full disk can. */
+    public static boolean isUnreadable(Vm vm, ReplicaId replica, ClusterView view) {
+        return isDetached(vm, replica)
+                || failedDisk(replica.server(), view)
+                        .filter(disk -> !disk.isOnProbation() && !disk.isFull())
+                        .isPresent();
+    }
+
+    /**
+     * Returns why the target cannot get a new copy of the disks. A VM with one copy tries even an
+     * unreadable source, because it has nothing to lose.
+     */
+    static Optional<PlacementRefusal> syncRefusal(
+            Vm vm, ReplicaId source, ServerName target, ClusterView view) {
+        var copies = vm.upToDateServers();
+        return fault(vm, source, view)
+                .filter(_ -> copies.size() > 1 && !copies.contains(target))
+                .filter(_ -> isUnreadable(vm, source, view))
+                .map(reason ->
+                        new PlacementRefusal(
+                                target,
+                                "its disks cannot be copied there, because " + reason,
+                                false));
+    }
+
+    /** Returns why the VM must not give up its mirror or secondary unless that fails. */
+    public static Optional<String> reasonToKeepPeer(VmState state, ClusterView view) {
+        return ReplicaIds.syncedPair(state)
+                .flatMap(pair -> fault(((VmState.Present) state).vm(), pair.primary(), view));
+    }
+
+    public static boolean mustKeepPeer(VmState state, ClusterView view) {
+        return reasonToKeepPeer(state, view).isPresent();
+    }
+
+    /** Returns why no planned step may move the guest to its mirror or secondary. */
+    public static Optional<String> peerFault(VmState state, ClusterView view) {
+        return ReplicaIds.syncedPair(state)
+                .flatMap(pair -> fault(((VmState.Present) state).vm(), pair.peer(), view));
+    }
+}

@@ -1,0 +1,133 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.lab.ComponentFault;
+import java.io.IOException;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Makes the disk of an idle VM faulty while its second copy is faulty too, or has to go. The
+ * cluster is disarmed meanwhile, or the guest would move before the second event. Only a mirror
+ * outlives disk errors: they end lockstep at once.
+ */
+@Tag("disks")
+class DoubleDiskFaultTest {
+    private static final String VM_NAME = "double";
+
+    @RegisterExtension static final LabExtension LAB = LabExtension.shared();
+
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+    private GuestClient guest;
+    private Optional<String> bootId;
+    private String primary;
+    private String peer;
+
+    @BeforeEach
+    void createVm() throws IOException {
+        guest = cluster.createVmWithShell(VM_NAME, "{'level': 'component'}");
+        cluster.awaitField(VM_NAME, "protection", "^PROTECTED$");
+        primary = cluster.serverOf(VM_NAME);
+        peer = cluster.otherServer(primary);
+        bootId = guest.bootId();
+        assertThat(guest.appendLineToDisk("line")).isPresent();
+    }
+
+    @AfterEach
+    void deleteVm() throws IOException {
+        cluster.belay("arm");
+        cluster.lab().servers().forEach(cluster::repair);
+        cluster.postServerAction(peer, "/activate");
+        cluster.deleteVm(VM_NAME);
+    }
+
+    @Test
+    void guestLeavesFullDiskAfterItsMirrorWasMountedAgain() throws IOException {
+        disarmOnceIdle();
+        fail(primary, ComponentFault.DISK_FULL);
+        fail(peer, ComponentFault.DISK_ERROR);
+
+        cluster.repair(peer);
+        cluster.belay("arm");
+
+        assertGuestMovesToPeer();
+    }
+
+    @Test
+    void guestLeavesRemountedDiskAfterItsMirrorWasFull() throws IOException {
+        disarmOnceIdle();
+        fail(primary, ComponentFault.DISK_ERROR);
+        fail(peer, ComponentFault.DISK_FULL);
+
+        cluster.repair(primary);
+        cluster.awaitField(VM_NAME, "explanation", "own disk copy, because .* mounted again");
+        cluster.repair(peer);
+        cluster.belay("arm");
+
+        assertGuestMovesToPeer();
+    }
+
+    /** No open file works any more, so the first write ends the guest. */
+    @Test
+    void vmRestartsOnTheDiskThatIsRepairedFirst() throws IOException {
+        disarmOnceIdle();
+        long epoch = cluster.epoch(VM_NAME);
+        fail(primary, ComponentFault.DISK_ERROR);
+        fail(peer, ComponentFault.DISK_ERROR);
+
+        cluster.repair(peer);
+        cluster.awaitField(VM_NAME, "explanation", "second disk copy, because .* mounted again");
+        cluster.belay("arm");
+        assertThat(cluster.vm(VM_NAME).path("protection").asString()).isEqualTo("DEGRADED");
+        assertThat(guest.bootId()).isEqualTo(bootId);
+        assertThat(guest.withShortTimeout().appendLineToDisk("unacknowledged")).isEmpty();
+
+        cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"component, Running, DISK_ERROR", "system, Lockstep, DISK_FULL"})
+    void maintenanceKeepsTheOnlyCopyOnAWorkingDisk(String level, String state, ComponentFault fault)
+            throws IOException {
+        cluster.belay("vm protect %s --level %s".formatted(VM_NAME, level));
+        cluster.awaitField(VM_NAME, "state", state);
+        disarmOnceIdle();
+        fail(primary, fault);
+
+        var result = cluster.tryBelay("server maintenance " + peer);
+        assertThat(result.exitCode()).isNotZero();
+        assertThat(result.output()).contains("it needs its disk copy on server " + peer);
+        assertThat(cluster.vm(VM_NAME).path("secondary").asString()).isEqualTo(peer);
+        cluster.belay("server activate " + peer);
+        cluster.belay("arm");
+
+        assertGuestMovesToPeer();
+    }
+
+    private void disarmOnceIdle() throws IOException {
+        new MirroredVmDriver(cluster, VM_NAME, guest).awaitIdle();
+        cluster.belay("disarm --for 10m --reason test");
+    }
+
+    private void fail(String server, ComponentFault fault) {
+        cluster.lab().injectFault(server, fault);
+        cluster.awaitField(VM_NAME, "explanation", "because the disk on server " + server);
+    }
+
+    private void assertGuestMovesToPeer() {
+        cluster.awaitField(VM_NAME, "primary", peer);
+        cluster.awaitReachable(guest);
+        assertThat(guest.appendLineToDisk("line")).isPresent();
+        assertThat(guest.diskLineCount()).isEqualTo(2);
+        assertThat(guest.bootId()).isEqualTo(bootId);
+    }
+}
