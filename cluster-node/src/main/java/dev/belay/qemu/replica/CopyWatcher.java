@@ -172,7 +172,7 @@ public final class CopyWatcher implements CopyListener {
 
     /** The stamps in between are not reported, to keep the cluster log small. */
     private void report(CopyCheck found, boolean isClosing) {
-        var check = isDetached && !isClosing ? found.detached() : found;
+        var check = isDetached ? found.detached() : found;
         boolean isRepeat =
                 lastReport
                         .map(VmInput.CopyChecked::check)

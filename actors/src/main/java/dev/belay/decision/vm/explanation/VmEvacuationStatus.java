@@ -320,8 +320,13 @@ public record VmEvacuationStatus(
         if (!PairDisks.mustKeepPeer(state, view)) {
             return inProgress(state.name(), "dropping its mirror on this server");
         }
-        return EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
-                ? inProgress(state.name(), "keeping its mirror until it has left its faulty disk")
+        boolean hasThirdServer =
+                state.vm().needsLockstep()
+                        ? PairEligibility.hasCandidate(
+                                state.vm(), PairPurpose.LOCKSTEP, state.replicaId(), view)
+                        : EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view);
+        return hasThirdServer
+                ? inProgress(state.name(), "keeping its mirror until a third server has a copy")
                 : statusWithFaultyOwnDisk(state, server, view);
     }
 

@@ -161,7 +161,8 @@ final class ConversionPlanner {
         return vm.epoch().isAfter(state.secondary().epoch())
                 && vm.shouldRun()
                 && !vm.isChangingHardware()
-                && !view.isInMaintenance(state.secondary().server())
+                && (!view.isInMaintenance(state.secondary().server())
+                        || PairDisks.mustKeepPeer(state, view))
                 && ServerEligibility.canContinueWithoutPeer(view, state.primary())
                 && ServerEligibility.canContinueWithoutPeer(view, state.secondary());
     }

@@ -198,6 +198,10 @@ final class DamagedCopies {
         if (PairEligibility.areAllDisksMirrored(vm)) {
             return BorrowedDisks.borrowDisks(builder, state.replicaId(), mirror, reason);
         }
+        if (PairDisks.isDetached(vm, state.replicaId())) {
+            // A shutdown would stall at its first write.
+            return VmRecovery.killForRestart(builder, state.replicaId(), reason, true);
+        }
         return switch (verdictOf(vm, state.replicaId())) {
             case DAMAGED -> VmRecovery.killForRestart(builder, state.replicaId(), reason, true);
             case UNLINKED -> VmMigration.beginIfPossible(builder, state, mirror.server());

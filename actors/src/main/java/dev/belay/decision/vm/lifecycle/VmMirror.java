@@ -193,10 +193,10 @@ final class VmMirror {
                                 true));
     }
 
-    /** Drops a working mirror, unless the VM's own disk is faulty. */
+    /** Drops a working mirror, unless the VM's own disk could not replace it. */
     static VmDecisionBuilder dropMirrorIfSafe(
             VmDecisionBuilder builder, Running state, String reason) {
-        return PairDisks.mustKeepPeer(state, builder.view())
+        return PairDisks.isUnreadable(state.vm(), state.replicaId(), builder.view())
                 ? builder
                 : dropFailedMirror(builder, state, reason);
     }

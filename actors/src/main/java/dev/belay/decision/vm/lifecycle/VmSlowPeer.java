@@ -3,6 +3,7 @@ package dev.belay.decision.vm.lifecycle;
 import dev.belay.decision.Decision;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.PeerSlowness;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -26,6 +27,7 @@ final class VmSlowPeer {
             return VmDecisionBuilder.ignored("not about the current pair");
         }
         if (state.vm().diskLender().isPresent()
+                || PairDisks.isDetached(state.vm(), primary)
                 || !ServerEligibility.canContinueWithoutPeer(view, primary)) {
             return VmDecisionBuilder.ignored("the VM cannot continue without its peer");
         }

@@ -151,6 +151,7 @@ public final class EvacuationPolicy {
     public static boolean hasThirdServerWithCapacity(Lockstep state, ClusterView view) {
         return PairEligibility.candidates(
                         state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
+                .filter(server -> !server.name().equals(state.secondary().server()))
                 .anyMatch(server ->
                         server.freeMiB()
                                 >= PairEligibility.secondServerMemoryMiB(

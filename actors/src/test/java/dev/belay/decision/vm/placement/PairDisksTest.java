@@ -279,6 +279,22 @@ class PairDisksTest {
                             assertThat(s.outgoingMirror()).contains(BETA_REPLICA);
                         });
         assertThat(stateAfter(LOCKSTEP, full, TICK)).isInstanceOf(GoingSolo.class);
+        var converted =
+                new VmState.Lockstep(
+                        LOCKSTEP.vm().withGrantedEpoch(LOCKSTEP.vm().epoch().next()),
+                        ALPHA_REPLICA,
+                        BETA_REPLICA);
+        var restoring = (Present) stateAfter(converted, full, TICK);
+        var mirrored =
+                (VmState.Running)
+                        stateAfter(
+                                restoring,
+                                full,
+                                new VmInput.ConversionConfirmed(restoring.vm().epoch()));
+        assertThat(evacuationStatus(mirrored, BETA, full).inProgress()).isTrue();
+        assertThat(((VmState.Syncing) stateAfter(mirrored, full, TICK)).outgoingMirror())
+                .as("a secondary that can become a mirror is kept too")
+                .contains(BETA_REPLICA);
         for (var pair : PAIRS) {
             assertThat(evacuationStatus(pair, BETA, full).inProgress()).isTrue();
             assertThat(evacuationStatus(pair, BETA, dead).inProgress()).isFalse();
@@ -287,6 +303,35 @@ class PairDisksTest {
                     .contains(
                             "cannot be copied there, because the disk on server alpha has failed");
         }
+    }
+
+    @Test
+    void detachedSecondaryIsNoThirdServer() {
+        var alpha = withComponents(serverInMaintenance(ALPHA, INCARNATION_2, false), FAILED_DISK);
+        var context = context(alpha, HEALTHY_BETA);
+        var state = withDetached(LOCKSTEP, BETA_REPLICA);
+
+        assertThat(VmStateMachine.decide(state, context, TICK)).isInstanceOf(Ignored.class);
+        assertThat(evacuationStatus(state, ALPHA, context).inProgress()).isFalse();
+    }
+
+    @Test
+    void guestThatCannotBorrowIsKilledOnDetachedFiles() {
+        var state = withDetached(CopySamples.WITH_SHARED_DISK, ALPHA_REPLICA);
+
+        assertThat(stateAfter(state, context(HEALTHY_ALPHA, HEALTHY_BETA), TICK))
+                .isInstanceOfSatisfying(VmState.Stopping.class, s -> assertThat(s.kill()).isTrue());
+    }
+
+    @Test
+    void slowSecondaryIsKeptWhileOwnCopyIsDetached() {
+        var slowDisk = new Component(Kind.DISK_SPEED, "/srv", Health.DEGRADED, "it is slow");
+        var context = context(HEALTHY_ALPHA, withComponents(HEALTHY_BETA, slowDisk));
+        var report = new VmInput.GuestDelayed(ALPHA_REPLICA, BETA_REPLICA);
+
+        assertThat(copiesAfter(LOCKSTEP, context, report)).containsExactly(ALPHA);
+        assertThat(copiesAfter(withDetached(LOCKSTEP, ALPHA_REPLICA), context, report))
+                .containsExactly(ALPHA, BETA);
     }
 
     @Test
