@@ -84,7 +84,7 @@ final class Concerns {
                                 Urgency.NONE,
                                 Optional.of(period.at()),
                                 "Automatic failover is disarmed",
-                                "Disarmed until %s by %s: %s. Belay will not fence servers or restart their VMs elsewhere."
+                                "Disarmed until %s by %s: %s. Belay will not fence servers, restart their VMs elsewhere, move VMs by itself or create second copies."
                                         .formatted(
                                                 period.until(),
                                                 period.requestedBy(),
@@ -93,8 +93,7 @@ final class Concerns {
                                 ClusterView::withFailoverEnabled,
                                 Optional.empty()))
                 .ifPresent(causes::add);
-        cluster.nodes()
-                .forEach(node -> causes.addAll(NodeConcerns.findRootCauses(node, cluster.view())));
+        cluster.nodes().forEach(node -> causes.addAll(NodeConcerns.findRootCauses(node, cluster)));
         anonymousAccessCause(cluster).ifPresent(causes::add);
         return causes;
     }

@@ -14,6 +14,7 @@ import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.HealthRestarts;
@@ -274,6 +275,17 @@ public final class FailureForecaster {
         }
         boolean restarts = next instanceof Placing;
         next = simulation.simulateServerReplies(next);
+        var diskFault = fatalDiskFault(next);
+        if (diskFault.isPresent()) {
+            return new VmForecast(
+                    name,
+                    Outcome.STAYS_DOWN,
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    "It would be left without a usable disk copy, because %s."
+                            .formatted(diskFault.get()));
+        }
         var finalServer =
                 ReplicaIds.current(next)
                         .map(ReplicaId::server)
@@ -317,6 +329,17 @@ public final class FailureForecaster {
                                 : "")
                         + placementNotes(
                                 vmState.spec(), finalServer, restarts && waitsForDependencies));
+    }
+
+    /** A guest that is left with only a failed disk ends at its next request. */
+    private Optional<String> fatalDiskFault(VmState state) {
+        var view = simulation.view();
+        return state instanceof Present present
+                ? ReplicaIds.current(state)
+                        .filter(replica -> !replica.server().equals(failedNode.name()))
+                        .filter(replica -> PairDisks.isUnreadable(present.vm(), replica, view))
+                        .flatMap(replica -> PairDisks.fault(present.vm(), replica, view))
+                : Optional.empty();
     }
 
     /** A VM on a block device has a hazard unless its server has a fence agent. */

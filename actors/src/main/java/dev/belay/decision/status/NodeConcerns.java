@@ -7,9 +7,12 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.decision.vm.placement.PeerSlowness;
+import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
@@ -36,9 +39,10 @@ final class NodeConcerns {
         this.node = node;
     }
 
-    static List<RootCause> findRootCauses(ObservedNode node, ClusterView view) {
+    static List<RootCause> findRootCauses(ObservedNode node, ObservedCluster cluster) {
+        var view = cluster.view();
         var concerns = new NodeConcerns(node);
-        concerns.checkStatus(view);
+        concerns.checkStatus(view, cluster.vms());
         node.unhealthyComponents().forEach(concerns::addComponentCause);
         view.server(node.name()).ifPresent(server -> concerns.checkLinks(server, view));
         concerns.checkOtherProblems();
@@ -69,7 +73,7 @@ final class NodeConcerns {
      * Adds a cause unless the node is up. {@code UNREACHABLE} is urgent while automatic failover is
      * turned off ("disarmed"), because the server's VMs then do not fail over.
      */
-    private void checkStatus(ClusterView view) {
+    private void checkStatus(ClusterView view, List<Present> vms) {
         var name = node.name();
         if (!node.isServer()) {
             if (node.status() != ObservedNode.Status.UP) {
@@ -100,7 +104,9 @@ final class NodeConcerns {
                     addStatusCause(
                             Urgency.NONE,
                             "Server %s is in maintenance mode",
-                            "When you are done, run: belay server activate " + name,
+                            describeBlockedEvacuation(view, vms)
+                                    + "When you are done, run: belay server activate "
+                                    + name,
                             currentView ->
                                     withServerChanged(
                                             currentView,
@@ -154,6 +160,18 @@ final class NodeConcerns {
         return view.server(node.name())
                 .map(server -> view.withServer(change.apply(server)))
                 .orElse(view);
+    }
+
+    /** A server that holds only a disk copy has no memory reserved, and so looks empty. */
+    private String describeBlockedEvacuation(ClusterView view, List<Present> vms) {
+        var maintenance = view.server(node.name()).flatMap(ServerView::maintenance);
+        return node.state() instanceof ServerState.Registered server
+                        && maintenance.isPresent()
+                        && VmEvacuationStatus.of(server, maintenance.get(), vms, view).stream()
+                                .anyMatch(status -> !status.inProgress())
+                ? "Do not power it off yet, because its evacuation is blocked. To see why, run: belay server show %s. "
+                        .formatted(node.name())
+                : "";
     }
 
     private void addStatusCause(

@@ -348,6 +348,13 @@ public record VmEvacuationStatus(
                     problem
                             + ". That disk works again, and counts as healthy after a waiting time");
         }
+        var disarmPeriod = view.disarmPeriod();
+        if (disarmPeriod.isPresent()) {
+            return blocked(
+                    state.name(),
+                    "%s. It cannot move, because %s"
+                            .formatted(problem, disarmPeriod.get().describe()));
+        }
         var peerFault = PairDisks.peerFault(state, view);
         var advice =
                 peerFault.isEmpty() && PairEligibility.areAllDisksMirrored(state.vm())

@@ -39,6 +39,7 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -246,8 +247,17 @@ public final class VmExplanation {
                                         // The state's own description has the plan for such a VM.
                                         s.vm().diskLender().isPresent()
                                                 ? ""
-                                                : " " + describeEvacuationPlan(s, view)))
+                                                : " "
+                                                        + describeDisarmedStay(view)
+                                                                .orElseGet(() ->
+                                                                        describeEvacuationPlan(
+                                                                                s, view))))
                 .orElse("");
+    }
+
+    private static Optional<String> describeDisarmedStay(ClusterView view) {
+        return view.disarmPeriod()
+                .map(_ -> "The VM does not move while automatic failover is disarmed (belay arm).");
     }
 
     private static String describeEvacuationPlan(Running state, ClusterView view) {
@@ -324,6 +334,12 @@ public final class VmExplanation {
                                                             .map(reason ->
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
+            case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
+                    "Running in lockstep on servers %s and %s.%s"
+                            .formatted(
+                                    s.primary().server(),
+                                    s.secondary().server(),
+                                    describeDisarmedStay(view).map(" "::concat).orElse(""));
             case Lockstep s ->
                     "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
                             .formatted(

@@ -27,6 +27,7 @@ import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerState;
@@ -378,6 +379,22 @@ class PairDisksTest {
         assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
         assertThat(evacuationStatus(LOCKSTEP, ALPHA, context).inProgress()).isFalse();
         assertThat(evacuationStatus(LOCKSTEP, BETA, context).inProgress()).isFalse();
+    }
+
+    @Test
+    void statusNamesDisarmingAsTheReasonToStay() {
+        var servers = List.of(FAILED_ALPHA, BETA_IN_MAINTENANCE);
+        var view = new ClusterView(servers, Optional.of(Samples.DISARM_PERIOD), List.of());
+        var context = new VmDecisionContext(Samples.NOW, "witness", view);
+
+        for (var pair : PAIRS) {
+            assertThat(evacuationStatus(pair, BETA, context).reason())
+                    .contains("belay arm")
+                    .doesNotContain("activate");
+            assertThat(VmExplanation.of(pair, view))
+                    .contains("does not move while automatic failover is disarmed")
+                    .doesNotContain("no healthier server", "continues without a reboot");
+        }
     }
 
     @Test
