@@ -1,9 +1,11 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.ComponentFault;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,6 +23,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("disks")
 class DoubleDiskFaultTest {
     private static final String VM_NAME = "double";
+
+    /** Longer than a lease and {@code belay.mirror.silence} together. */
+    private static final Duration NODE_OUTAGE = Duration.ofSeconds(5);
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
@@ -92,6 +97,42 @@ class DoubleDiskFaultTest {
         cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
         assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
         assertThat(guest.diskLineCount()).isEqualTo(1);
+    }
+
+    /** The mirror's storage daemon is paused once its lease has expired. */
+    @Test
+    void guestOnDeadDiskOutlastsOutageOfTheMirrorsNodeProcess() throws IOException {
+        disarmOnceIdle();
+        fail(primary, ComponentFault.DISK_ERROR);
+
+        cluster.lab().crashWithoutRestart(peer);
+        await().during(NODE_OUTAGE)
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> !cluster.lab().qemuProcesses(VM_NAME).isEmpty());
+        startPeerAndArm();
+
+        assertGuestMovesToPeer();
+    }
+
+    @Test
+    void vmWithDeadDiskRestartsOnItsMirrorAfterAPowerCutThere() throws IOException {
+        disarmOnceIdle();
+        long epoch = cluster.epoch(VM_NAME);
+        fail(primary, ComponentFault.DISK_ERROR);
+
+        cluster.lab().cutPower(peer);
+        cluster.awaitField(VM_NAME, "state", "Waiting");
+        startPeerAndArm();
+
+        cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+    }
+
+    private void startPeerAndArm() throws IOException {
+        cluster.lab().start(peer);
+        cluster.lab().awaitReady(peer, ClusterDriver.TIMEOUT);
+        cluster.belay("arm");
     }
 
     @ParameterizedTest

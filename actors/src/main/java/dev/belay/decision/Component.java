@@ -15,6 +15,9 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
     public static final String DISK_FULL =
             "no free space left (remove orphaned disks with belay vm disks --remove)";
 
+    /** The reason for a {@link Kind#DISK} that hangs. It may respond again, with nothing lost. */
+    public static final String DISK_HUNG = "not responding";
+
     private static final String PROBATION =
             "it works again, and counts as healthy after a waiting time. The fault was: ";
 

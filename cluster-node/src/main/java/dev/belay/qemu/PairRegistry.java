@@ -108,6 +108,7 @@ final class PairRegistry {
                         settings,
                         replica,
                         diskCopies,
+                        mirroredStallDetector::isFailing,
                         packetFilter,
                         listener,
                         (vm, step) -> workQueue.runVoidExclusively(vm, step::run),

@@ -229,6 +229,6 @@ public record ComponentStateMachine(
                 reported.kind(),
                 reported.name(),
                 isHung ? Health.FAILED : Health.UNKNOWN,
-                isHung ? "not responding" : "the sensor is not responding");
+                isHung ? Component.DISK_HUNG : "the sensor is not responding");
     }
 }

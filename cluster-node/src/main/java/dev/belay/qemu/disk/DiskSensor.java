@@ -79,10 +79,12 @@ public final class DiskSensor implements Sensor {
         } catch (IOException e) {
             // A copy-on-write file system needs free space even to overwrite the probe.
             return Optional.of(
-                    String.valueOf(e.getMessage()).contains("No space left on device")
-                            ? Component.DISK_FULL
-                            : "not writable: " + e.getMessage());
+                    isOutOfSpace(e) ? Component.DISK_FULL : "not writable: " + e.getMessage());
         }
+    }
+
+    static boolean isOutOfSpace(IOException e) {
+        return String.valueOf(e.getMessage()).contains("No space left on device");
     }
 
     static Optional<String> findSpaceProblem(Path disksDir) {

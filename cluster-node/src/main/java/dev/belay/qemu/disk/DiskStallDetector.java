@@ -57,6 +57,7 @@ public final class DiskStallDetector {
     private final Consumer<Boolean> stallListener;
     private final AtomicBoolean isPolling = new AtomicBoolean();
     private volatile CompletableFuture<Void> overdueWrite = CompletableFuture.completedFuture(null);
+    private volatile boolean isFailing;
 
     /**
      * Creates a detector.
@@ -87,6 +88,11 @@ public final class DiskStallDetector {
         return !overdueWrite.isDone();
     }
 
+    /** Returns whether the last test write failed, other than for lack of space. */
+    public boolean isFailing() {
+        return isFailing;
+    }
+
     private void watch() {
         try {
             pollWhileInUse();
@@ -110,8 +116,7 @@ public final class DiskStallDetector {
                 // Use a platform thread, because the write may block forever.
                 testWrite =
                         CompletableFuture.runAsync(
-                                this::writeProbeIgnoringErrors,
-                                DiskStallDetector::runOnPlatformThread);
+                                this::probe, DiskStallDetector::runOnPlatformThread);
             } else if (++missedPolls == threshold.missedPollLimit()) {
                 overdueWrite = testWrite;
                 log.warn(
@@ -127,10 +132,12 @@ public final class DiskStallDetector {
         Threads.daemon("disk-write").start(task);
     }
 
-    private void writeProbeIgnoringErrors() {
+    private void probe() {
         try {
             writeProbe(directory);
+            isFailing = false;
         } catch (IOException e) {
+            isFailing = !DiskSensor.isOutOfSpace(e);
             // An error is not a stall, and QEMU detects errors by itself.
             log.debug("Storage at {} failed a test write", directory, e);
         }

@@ -32,6 +32,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,6 +65,7 @@ public final class PairMember {
     private final Replica replica;
     private final PairQmp qmp;
     private final DiskCopyFiles diskCopies;
+    private final BooleanSupplier isStorageFailing;
     private final PacketFilter packetFilter;
     private final Consumer<ReplicaEvent> listener;
     private final CheckpointTracker checkpoints;
@@ -97,6 +99,7 @@ public final class PairMember {
             QemuSettings settings,
             Replica replica,
             DiskCopyFiles diskCopies,
+            BooleanSupplier isStorageFailing,
             PacketFilter packetFilter,
             Consumer<ReplicaEvent> listener,
             CopyRepair.WorkQueue workQueue,
@@ -106,6 +109,7 @@ public final class PairMember {
         this.replica = replica;
         this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.diskCopies = diskCopies;
+        this.isStorageFailing = isStorageFailing;
         this.sharedDiskPause = settings.sharedDiskPause();
         this.packetFilter = packetFilter;
         this.listener = listener;
@@ -450,7 +454,9 @@ public final class PairMember {
 
     /** Returns whether reporting the mirror as lost would restart the guest. */
     boolean dependsOnMirror() {
-        return hasBegunBorrowing || isBorrowingMirrorDisks();
+        return hasBegunBorrowing
+                || isBorrowingMirrorDisks()
+                || (isMirrored() && (isStorageFailing.getAsBoolean() || replica.copy().isGone()));
     }
 
     public boolean isBorrowingMirrorDisks() {

@@ -64,9 +64,9 @@ public final class CopyWatcher implements CopyListener {
     private volatile boolean isStopped;
     private volatile boolean haveWritersExited;
 
-    /** Used only by the worker, like the next field. */
-    private Optional<VmInput.CopyChecked> lastReport = Optional.empty();
+    private volatile Optional<VmInput.CopyChecked> lastReport = Optional.empty();
 
+    /** Used only by the worker. */
     private boolean isDetached;
 
     CopyWatcher(Replica replica, Consumer<ReplicaEvent> listener) {
@@ -228,6 +228,14 @@ public final class CopyWatcher implements CopyListener {
     /** Returns whether the cluster log accepts reports about the copy. */
     public boolean isTracked() {
         return copy.filter(OpenCopy::isTracked).isPresent();
+    }
+
+    /** Returns whether the open files were last found to be detached, unlinked or damaged. */
+    public boolean isGone() {
+        return lastReport
+                .map(VmInput.CopyChecked::check)
+                .filter(check -> check.isDetached() || check.verdict().isLost())
+                .isPresent();
     }
 
     /** Tells the operator about this or the other server's copy, in full sentences. */

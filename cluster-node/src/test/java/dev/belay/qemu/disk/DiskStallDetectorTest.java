@@ -58,6 +58,17 @@ class DiskStallDetectorTest {
     }
 
     @Test
+    void failsOnlyWhileTestWritesReturnErrors() throws Exception {
+        var obstacle = Files.createDirectory(directory.resolve(DiskStallDetector.PROBE_FILE));
+
+        detector.start();
+        await().atMost(TIMEOUT).until(detector::isFailing);
+
+        Files.delete(obstacle);
+        await().atMost(TIMEOUT).until(() -> !detector.isFailing());
+    }
+
+    @Test
     void restartsWhenDiskIsInUseAgain() throws Exception {
         detector.start();
         await().atMost(TIMEOUT).until(() -> reportCount.get() > 1);

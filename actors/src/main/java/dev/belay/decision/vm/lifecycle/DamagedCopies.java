@@ -47,7 +47,7 @@ final class DamagedCopies {
                     builder,
                     running.replicaId(),
                     "each disk that it could use was mounted again while it was in use",
-                    true);
+                    vm.mirror().isPresent());
         }
         return ReplicaIds.syncedPair(builder.state())
                 .map(pair ->
@@ -64,7 +64,7 @@ final class DamagedCopies {
     /** No repair can help such a guest, whose next request would fail. */
     private static boolean hasNoOpenCopy(Running state, ClusterView view) {
         var vm = state.vm();
-        return vm.mirror().filter(mirror -> PairDisks.isDetached(vm, mirror)).isPresent()
+        return vm.mirror().stream().allMatch(mirror -> PairDisks.isDetached(vm, mirror))
                 && (vm.diskLender().isPresent() || PairDisks.isDetached(vm, state.replicaId()))
                 && ServerEligibility.isEligibleToRun(view, state.replicaId());
     }

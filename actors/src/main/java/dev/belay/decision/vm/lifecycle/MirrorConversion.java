@@ -137,7 +137,9 @@ final class MirrorConversion {
                     when reporter.equals(primary)
                             && peer.equals(mirror)
                             && ServerEligibility.isEligibleToRun(context.view(), primary) ->
-                    dropMirror(builder, state, reason).build();
+                    LostMirrors.keepIfLastCopy(builder, input, reason)
+                            .orElseGet(() -> dropMirror(builder, state, reason))
+                            .build();
             // The server repeats these reports, and a plain mirror can then lend its disks.
             case VmInput.DiskFailed(var replicaId, _, var reason) when replicaId.equals(primary) ->
                     abort(builder, state, RefusalReason.other(reason)).build();
@@ -306,6 +308,7 @@ final class MirrorConversion {
     static VmDecisionBuilder dropMirrorIfSafe(
             VmDecisionBuilder builder, Syncing state, String reason) {
         return ServerEligibility.canContinueWithoutPeer(builder.view(), state.primary())
+                        && !PairDisks.isUnreadable(state.vm(), state.primary(), builder.view())
                 ? dropMirror(builder, state, reason)
                 : builder;
     }
@@ -338,7 +341,9 @@ final class MirrorConversion {
                     : builder;
         }
         return VmSolo.failureReason(input, state.vm().mirror().orElseThrow())
-                .map(reason -> dropMirrorIfSafe(builder, state, reason))
+                .map(reason ->
+                        LostMirrors.keepIfLastCopy(builder, input, reason)
+                                .orElseGet(() -> dropMirrorIfSafe(builder, state, reason)))
                 .or(() ->
                         VmSolo.failureReason(input, state.secondary())
                                 .map(reason -> abort(builder, state, RefusalReason.other(reason))))

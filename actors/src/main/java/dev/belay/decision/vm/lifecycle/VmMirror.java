@@ -89,7 +89,7 @@ final class VmMirror {
                     // triggers the failover.
                     Optional.of(
                             ServerEligibility.isEligibleToRun(context.view(), reporter)
-                                    ? restartIfMirrorIsLastCopy(builder, state, mirror)
+                                    ? LostMirrors.keepIfLastCopy(builder, input, reason)
                                             .orElseGet(() ->
                                                     dropMirror(builder, state.replicaId(), reason))
                                             .build()
@@ -166,31 +166,11 @@ final class VmMirror {
             default ->
                     VmSolo.failureReason(input, mirror)
                             .map(reason ->
-                                    restartIfMirrorIsLastCopy(builder, state, mirror)
+                                    LostMirrors.keepIfLastCopy(builder, input, reason)
                                             .orElseGet(
                                                     () -> dropFailedMirror(builder, state, reason))
                                             .build());
         };
-    }
-
-    /**
-     * If the guest cannot use its own disk either, dropping a detached mirror would outdate the
-     * only copy on a working disk. No write that it missed is acknowledged yet, so the VM can
-     * restart there.
-     */
-    private static Optional<VmDecisionBuilder> restartIfMirrorIsLastCopy(
-            VmDecisionBuilder builder, Running state, ReplicaId mirror) {
-        return Optional.of(state.replicaId())
-                .filter(primary ->
-                        PairDisks.isDetached(state.vm(), mirror)
-                                && PairDisks.isUnreadable(state.vm(), primary, builder.view())
-                                && ServerEligibility.isEligibleToRun(builder.view(), primary))
-                .map(primary ->
-                        VmRecovery.killForRestart(
-                                builder,
-                                primary,
-                                "neither of its open disk copies can be written",
-                                true));
     }
 
     /** Drops a working mirror, unless the VM's own disk could not replace it. */

@@ -59,6 +59,14 @@ public final class PairDisks {
                         .isPresent();
     }
 
+    /** Returns whether an unreadable replica works again as soon as its disk responds. */
+    public static boolean onlyHangs(Vm vm, ReplicaId replica, ClusterView view) {
+        return !isDetached(vm, replica)
+                && failedDisk(replica.server(), view)
+                        .filter(disk -> disk.reason().equals(Component.DISK_HUNG))
+                        .isPresent();
+    }
+
     /**
      * Returns why the target cannot get a new copy of the disks. A VM with one copy tries even an
      * unreadable source, because it has nothing to lose.

@@ -56,11 +56,27 @@ class PairDisksTest {
             new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
     private static final Component FULL_DISK =
             new Component(Kind.DISK, "/srv", Health.FAILED, Component.DISK_FULL);
+    private static final Component HUNG_DISK =
+            new Component(Kind.DISK, "/srv", Health.FAILED, Component.DISK_HUNG);
     private static final ServerView HEALTHY_ALPHA = upServer(ALPHA, INCARNATION_2, 8192);
     private static final ServerView FAILED_ALPHA = withComponents(HEALTHY_ALPHA, FAILED_DISK);
     private static final ServerView BETA_IN_MAINTENANCE =
             serverInMaintenance(BETA, BETA_REPLICA.incarnation(), false);
     private static final List<Present> PAIRS = List.of(MIRRORED, LOCKSTEP);
+    private static final List<VmInput> MIRROR_LOSSES =
+            List.of(
+                    new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write failed"),
+                    new VmInput.ReplicaGone(BETA_REPLICA, VmInput.Cause.DIED, "it crashed"),
+                    new VmInput.ServerLost(BETA, BETA_REPLICA.incarnation(), List.of()));
+    private static final VmInput TO_COMPONENT =
+            new VmInput.SetProtectionLevel(ProtectionLevel.COMPONENT);
+
+    /** A pair whose secondary began as a mirror, and can become one again. */
+    private static final VmState.Lockstep CONVERTED =
+            new VmState.Lockstep(
+                    LOCKSTEP.vm().withGrantedEpoch(LOCKSTEP.vm().epoch().next()),
+                    ALPHA_REPLICA,
+                    BETA_REPLICA);
 
     private static VmDecisionContext converting(ServerView... servers) {
         var plain = context(servers);
@@ -72,6 +88,11 @@ class PairDisksTest {
         var context = converting(HEALTHY_ALPHA, HEALTHY_BETA);
         var requested = stateAfter(MIRRORED, context, new VmInput.Migrate(BETA));
         return (VmState.Syncing) stateAfter(requested, context, TICK);
+    }
+
+    private static VmState.Syncing leavingLockstep() {
+        return (VmState.Syncing)
+                stateAfter(CONVERTED, converting(HEALTHY_ALPHA, HEALTHY_BETA), TO_COMPONENT);
     }
 
     private static Present withDetached(VmState state, ReplicaId replica) {
@@ -163,30 +184,82 @@ class PairDisksTest {
     }
 
     @Test
-    void losingBothOpenCopiesKeepsTheOneOnTheRepairedDisk() {
+    void failedWriteKeepsDetachedMirrorOnTheRepairedDisk() {
         var context = context(FAILED_ALPHA, HEALTHY_BETA);
-        var reports =
-                List.<VmInput>of(
-                        new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write failed"),
-                        new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"),
-                        new VmInput.ReplicaGone(BETA_REPLICA, VmInput.Cause.DIED, "it crashed"));
+        var report = new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO");
 
-        for (var report : reports) {
-            assertThat(stateAfter(withDetached(MIRRORED, BETA_REPLICA), context, report))
-                    .isInstanceOfSatisfying(
-                            VmState.Stopping.class,
-                            s -> assertThat(s.vm().upToDateServers()).contains(BETA));
+        assertThat(stateAfter(withDetached(MIRRORED, BETA_REPLICA), context, report))
+                .isInstanceOfSatisfying(
+                        VmState.Stopping.class,
+                        s -> assertThat(s.vm().upToDateServers()).contains(BETA));
+    }
+
+    @Test
+    void guestOnDeadDiskRestartsInsteadOfOutdatingItsLostMirror() {
+        for (var loss : MIRROR_LOSSES) {
+            for (var state : List.of(MIRRORED, migratingToMirror(), leavingLockstep())) {
+                assertEndsWithBothCopies(state, converting(FAILED_ALPHA, HEALTHY_BETA), loss);
+                assertEndsWithBothCopies(
+                        withDetached(state, ALPHA_REPLICA),
+                        converting(HEALTHY_ALPHA, HEALTHY_BETA),
+                        loss);
+            }
         }
     }
 
-    /** The guest's own disk may only hang, and then no reboot is needed. */
-    @Test
-    void writeThatMissesUndetachedPeerDropsIt() {
-        var report = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "it hangs");
+    private static void assertEndsWithBothCopies(
+            VmState state, VmDecisionContext context, VmInput input) {
+        assertThat(stateAfter(state, context, input))
+                .as("%s after %s", state.getClass().getSimpleName(), input)
+                .isInstanceOfSatisfying(
+                        VmState.Stopping.class,
+                        s -> {
+                            assertThat(s.kill()).isTrue();
+                            assertThat(s.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+                        });
+    }
 
-        for (var pair : PAIRS) {
-            assertThat(copiesAfter(pair, context(FAILED_ALPHA, HEALTHY_BETA), report))
-                    .containsExactly(ALPHA);
+    @Test
+    void guestOnHungDiskKeepsItsLostMirrorUntilThatDiskCanBeRead() {
+        var hung = converting(withComponents(HEALTHY_ALPHA, HUNG_DISK), HEALTHY_BETA);
+
+        for (var loss : MIRROR_LOSSES) {
+            for (var state : List.of(MIRRORED, migratingToMirror(), leavingLockstep())) {
+                assertThat(VmStateMachine.decide(state, hung, loss)).isInstanceOf(Ignored.class);
+                for (var disk : List.of(HUNG_DISK.onProbation(), FULL_DISK)) {
+                    var readable = converting(withComponents(HEALTHY_ALPHA, disk), HEALTHY_BETA);
+                    assertThat(copiesAfter(state, readable, loss)).containsExactly(ALPHA);
+                }
+            }
+        }
+    }
+
+    @Test
+    void guestOnDeadDiskWaitsForMirrorThatMayRespondAgain() {
+        var hang = new VmInput.ReplicaHung(BETA_REPLICA, "its disk hangs");
+        var silent = converting(FAILED_ALPHA, HEALTHY_BETA.withReachable(false));
+
+        for (var state : List.of(MIRRORED, migratingToMirror(), leavingLockstep())) {
+            assertThat(VmStateMachine.decide(state, converting(FAILED_ALPHA, HEALTHY_BETA), hang))
+                    .isInstanceOf(Ignored.class);
+            assertThat(copiesAfter(state, silent, TICK)).containsExactly(ALPHA, BETA);
+        }
+    }
+
+    @Test
+    void pairThatBeganAsMirrorKeepsTheCopyOnTheWorkingDisk() {
+        var context = converting(FAILED_ALPHA, BETA_IN_MAINTENANCE);
+
+        assertThat(stateAfter(CONVERTED, context, TO_COMPONENT))
+                .isInstanceOfSatisfying(
+                        VmState.Syncing.class,
+                        s -> {
+                            assertThat(s.stepPurpose()).isEqualTo(PairPurpose.MIRROR);
+                            assertThat(s.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+                        });
+        for (var kill : List.of(false, true)) {
+            assertThat(copiesAfter(CONVERTED, context, new VmInput.Stop(kill)))
+                    .containsExactly(BETA);
         }
     }
 
@@ -220,10 +293,25 @@ class PairDisksTest {
         var borrowing =
                 stateAfter(MIRRORED, context, new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
 
-        for (var state : List.of(borrowing, withDetached(MIRRORED, ALPHA_REPLICA))) {
-            assertThat(stateAfter(withDetached(state, BETA_REPLICA), context, TICK))
-                    .isInstanceOf(VmState.Stopping.class);
-        }
+        assertThat(stateAfter(withDetached(borrowing, BETA_REPLICA), context, TICK))
+                .isInstanceOfSatisfying(
+                        VmState.Stopping.class,
+                        s -> assertThat(s.vm().upToDateServers()).containsExactly(BETA));
+        assertEndsWithBothCopies(
+                withDetached(withDetached(MIRRORED, ALPHA_REPLICA), BETA_REPLICA), context, TICK);
+    }
+
+    @Test
+    void guestWhoseOnlyCopyIsDetachedRestartsInPlace() {
+        var context = context(HEALTHY_ALPHA, HEALTHY_BETA);
+        var goingSolo = stateAfter(MIRRORED, context, MIRROR_LOSSES.getFirst());
+        var alone =
+                CopySamples.afterEvents(
+                        goingSolo, new VmEvent.SoloReached(Instant.EPOCH, ALPHA_REPLICA));
+
+        assertThat(stateAfter(withDetached(alone, ALPHA_REPLICA), context, TICK))
+                .isInstanceOfSatisfying(
+                        VmState.Stopping.class, s -> assertThat(s.restartElsewhere()).isFalse());
     }
 
     @Test
@@ -280,12 +368,7 @@ class PairDisksTest {
                             assertThat(s.outgoingMirror()).contains(BETA_REPLICA);
                         });
         assertThat(stateAfter(LOCKSTEP, full, TICK)).isInstanceOf(GoingSolo.class);
-        var converted =
-                new VmState.Lockstep(
-                        LOCKSTEP.vm().withGrantedEpoch(LOCKSTEP.vm().epoch().next()),
-                        ALPHA_REPLICA,
-                        BETA_REPLICA);
-        var restoring = (Present) stateAfter(converted, full, TICK);
+        var restoring = (Present) stateAfter(CONVERTED, full, TICK);
         var mirrored =
                 (VmState.Running)
                         stateAfter(
@@ -419,15 +502,14 @@ class PairDisksTest {
 
     @Test
     void leavingLockstepKeepsTheCopyOnTheWorkingDisk() {
-        var toComponent = new VmInput.SetProtectionLevel(ProtectionLevel.COMPONENT);
         var context = context(FAILED_ALPHA, BETA_IN_MAINTENANCE);
 
         for (var request :
-                List.<VmInput>of(toComponent, new VmInput.Stop(false), new VmInput.Stop(true))) {
+                List.<VmInput>of(TO_COMPONENT, new VmInput.Stop(false), new VmInput.Stop(true))) {
             assertThat(copiesAfter(LOCKSTEP, context, request)).containsExactly(BETA);
         }
         var bothFailed = context(FAILED_ALPHA, withComponents(BETA_IN_MAINTENANCE, FAILED_DISK));
-        assertThat(stateAfter(LOCKSTEP, bothFailed, toComponent))
+        assertThat(stateAfter(LOCKSTEP, bothFailed, TO_COMPONENT))
                 .isInstanceOf(VmState.Lockstep.class);
         assertThat(stateAfter(LOCKSTEP, bothFailed, new VmInput.Stop(false)))
                 .isInstanceOf(GoingSolo.class);
