@@ -275,7 +275,7 @@ public final class FailureForecaster {
         }
         boolean restarts = next instanceof Placing;
         next = simulation.simulateServerReplies(next);
-        var diskFault = fatalDiskFault(next);
+        var diskFault = describeFatalDiskFault(next);
         if (diskFault.isPresent()) {
             return new VmForecast(
                     name,
@@ -283,8 +283,7 @@ public final class FailureForecaster {
                     Optional.empty(),
                     Optional.empty(),
                     Optional.empty(),
-                    "It would be left without a usable disk copy, because %s."
-                            .formatted(diskFault.get()));
+                    diskFault.get());
         }
         var finalServer =
                 ReplicaIds.current(next)
@@ -331,15 +330,24 @@ public final class FailureForecaster {
                                 vmState.spec(), finalServer, restarts && waitsForDependencies));
     }
 
-    /** A guest that is left with only a failed disk ends at its next request. */
-    private Optional<String> fatalDiskFault(VmState state) {
+    /** A guest that is left with only a failed disk completes no further request. */
+    private Optional<String> describeFatalDiskFault(VmState state) {
         var view = simulation.view();
-        return state instanceof Present present
-                ? ReplicaIds.current(state)
-                        .filter(replica -> !replica.server().equals(failedNode.name()))
-                        .filter(replica -> PairDisks.isUnreadable(present.vm(), replica, view))
-                        .flatMap(replica -> PairDisks.fault(present.vm(), replica, view))
-                : Optional.empty();
+        if (!(state instanceof Present present)) {
+            return Optional.empty();
+        }
+        var vm = present.vm();
+        return ReplicaIds.current(state)
+                .filter(replica -> !replica.server().equals(failedNode.name()))
+                .filter(replica -> PairDisks.isUnreadable(vm, replica, view))
+                .flatMap(replica ->
+                        PairDisks.fault(vm, replica, view)
+                                .map(fault ->
+                                        PairDisks.onlyHangs(vm, replica, view)
+                                                ? "It would hang until the disk on server %s responds again."
+                                                        .formatted(replica.server())
+                                                : "It would be left without a usable disk copy, because %s."
+                                                        .formatted(fault)));
     }
 
     /** A VM on a block device has a hazard unless its server has a fence agent. */

@@ -37,6 +37,20 @@ class FaultyDiskStatusTest {
     }
 
     @Test
+    void forecastSaysThatAHungDiskMayRespondAgain() {
+        var hung =
+                new Component(
+                        Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_HUNG);
+
+        var forecast = FailureForecaster.forecast(builder.node(BETA), cluster(List.of(hung)), NOW);
+
+        assertThat(forecast.vmForecasts())
+                .extracting(VmForecast::explanation)
+                .hasSize(2)
+                .containsOnly("It would hang until the disk on server alpha responds again.");
+    }
+
+    @Test
     void maintenanceNoticeWarnsOfABlockedEvacuation() {
         assertThat(maintenanceRemedy(DEAD_DISK)).startsWith("Do not power it off yet");
         assertThat(maintenanceRemedy(List.of())).startsWith("When you are done");

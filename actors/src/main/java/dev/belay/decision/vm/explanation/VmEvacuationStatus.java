@@ -348,14 +348,14 @@ public record VmEvacuationStatus(
                     problem
                             + ". That disk works again, and counts as healthy after a waiting time");
         }
+        var peerFault = PairDisks.peerFault(state, view);
         var disarmPeriod = view.disarmPeriod();
-        if (disarmPeriod.isPresent()) {
+        if (disarmPeriod.isPresent() && peerFault.isEmpty()) {
             return blocked(
                     state.name(),
                     "%s. It cannot move, because %s"
                             .formatted(problem, disarmPeriod.get().describe()));
         }
-        var peerFault = PairDisks.peerFault(state, view);
         var advice =
                 peerFault.isEmpty() && PairEligibility.areAllDisksMirrored(state.vm())
                         ? "Repair that disk, stop the VM, or let it move first: belay server activate "

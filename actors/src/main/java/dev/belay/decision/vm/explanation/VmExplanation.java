@@ -257,7 +257,8 @@ public final class VmExplanation {
 
     private static Optional<String> describeDisarmedStay(ClusterView view) {
         return view.disarmPeriod()
-                .map(_ -> "The VM does not move while automatic failover is disarmed (belay arm).");
+                .map(_ ->
+                        "The VM is not moved as a precaution while automatic failover is disarmed (belay arm).");
     }
 
     private static String describeEvacuationPlan(Running state, ClusterView view) {
@@ -335,11 +336,16 @@ public final class VmExplanation {
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
-                    "Running in lockstep on servers %s and %s.%s"
+                    "Running in lockstep on servers %s and %s.%s%s"
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
-                                    describeDisarmedStay(view).map(" "::concat).orElse(""));
+                                    FailoverCoverage.quorumWarning(
+                                            view, s.primary(), s.secondary()),
+                                    describeDisarmedStay(view)
+                                            .filter(_ -> PairDisks.peerFault(s, view).isEmpty())
+                                            .map(" "::concat)
+                                            .orElse(""));
             case Lockstep s ->
                     "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
                             .formatted(

@@ -475,9 +475,23 @@ class PairDisksTest {
                     .contains("belay arm")
                     .doesNotContain("activate");
             assertThat(VmExplanation.of(pair, view))
-                    .contains("does not move while automatic failover is disarmed")
+                    .contains("not moved as a precaution while automatic failover is disarmed")
                     .doesNotContain("no healthier server", "continues without a reboot");
         }
+    }
+
+    @Test
+    void statusDoesNotBlameDisarmingIfBothDisksAreFaulty() {
+        var servers = List.of(FAILED_ALPHA, withComponents(BETA_IN_MAINTENANCE, FAILED_DISK));
+        var view = new ClusterView(servers, Optional.of(Samples.DISARM_PERIOD), List.of());
+        var context = new VmDecisionContext(Samples.NOW, "witness", view);
+
+        for (var pair : PAIRS) {
+            assertThat(evacuationStatus(pair, BETA, context).reason())
+                    .contains("Repair the faulty disk")
+                    .doesNotContain("belay arm");
+        }
+        assertThat(VmExplanation.of(LOCKSTEP, view)).doesNotContain("belay arm");
     }
 
     @Test
