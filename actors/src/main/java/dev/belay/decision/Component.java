@@ -95,6 +95,10 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         return reason.equals(DISK_FULL);
     }
 
+    public boolean isHung() {
+        return reason.equals(DISK_HUNG);
+    }
+
     /** Returns whether VMs that use this component should run on another server. */
     public boolean isUnhealthy() {
         return health.compareTo(Health.DEGRADED) >= 0;

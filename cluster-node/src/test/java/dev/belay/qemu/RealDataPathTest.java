@@ -300,12 +300,21 @@ class RealDataPathTest {
     }
 
     @Test
-    void reportsMirrorAsLostWhenItsFlushFails() throws Exception {
+    void mirrorWhoseFlushFailsIsLostAndLendsNoDisks() throws Exception {
         startPaired(PairLab.disk("data"), PairPurpose.MIRROR);
         DiskFaultInjector.failAll(lab.storageQmp(lab.b, 2), 1, "flush");
         lab.runInGuest(FILL_COMMAND.formatted("urandom"));
 
         assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class).toString())
                 .contains("a flush of its disk failed");
+        assertCannotBorrowDisks();
+        awaitResult(lab.a.simulateNodeRestart().replicas().reattach());
+        assertCannotBorrowDisks();
+    }
+
+    private void assertCannotBorrowDisks() {
+        var pairs = lab.a.hypervisor().pairs();
+        assertThatThrownBy(() -> awaitResult(pairs.borrowDisks(lab.replicaId(1), lab.replicaId(2))))
+                .hasMessageContaining("a flush of the mirror's disk has failed");
     }
 }

@@ -76,8 +76,9 @@ public record ComponentStateMachine(
                 // The reason tells, for example, that a rebuild has begun.
                 return with(reading, 0, 0);
             }
-            if (reading.isFull() != reported.offProbation().isFull()) {
-                // Only a full disk can still be the source of a sync.
+            if (reading.isFull() != reported.offProbation().isFull()
+                    || reading.isHung() != reported.offProbation().isHung()) {
+                // A full disk can still be the source of a sync, and a hung one is waited for.
                 return with(reading, 0, 0);
             }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:

@@ -274,6 +274,17 @@ public final class FailureForecaster {
                             next, new VmInput.PriorityWaitElapsed(vmState.vm().epoch()));
         }
         boolean restarts = next instanceof Placing;
+        if (next instanceof VmState.Stopping stopping
+                && !stopping.restartElsewhere()
+                && PairDisks.isDetached(stopping.vm(), stopping.replicaId())) {
+            // The guest ends with its mirror, and starts again on its repaired disk.
+            next =
+                    simulation.applyInput(
+                            next,
+                            new VmInput.ReplicaGone(
+                                    stopping.replicaId(), VmInput.Cause.STOPPED, "killed"));
+            restarts = true;
+        }
         next = simulation.simulateServerReplies(next);
         var diskFault = describeFatalDiskFault(next);
         if (diskFault.isPresent()) {

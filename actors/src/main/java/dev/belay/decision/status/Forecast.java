@@ -95,8 +95,7 @@ public record Forecast(
                         .formatted(
                                 restartCount == 0
                                         ? "No VMs would restart."
-                                        : Phrases.count(restartCount, "VM")
-                                                + " would restart on another server."),
+                                        : Phrases.count(restartCount, "VM") + " would restart."),
                 vmForecasts);
     }
 

@@ -32,7 +32,7 @@ public record VmForecast(
          */
         @WireName("STANDS_STILL")
         PAUSES,
-        /** The VM boots on another server. */
+        /** The VM boots again, usually on another server. */
         @WireName("BOOTS")
         RESTARTS,
         /** The lockstep secondary takes over, without a reboot. */

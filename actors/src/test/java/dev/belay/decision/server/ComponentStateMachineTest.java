@@ -64,6 +64,16 @@ class ComponentStateMachineTest {
     }
 
     @Test
+    void hungDiskThatReturnsErrorsNoLongerCountsAsHung() {
+        submitReadings(Kind.DISK, Health.HEALTHY, 1);
+        simulateSensorTimeouts(2 * ComponentStateMachine.MISSED_POLLS_THRESHOLD);
+        assertThat(stateMachine.reportedComponents().getFirst().isHung()).isTrue();
+
+        submitReadings(Kind.DISK, Health.FAILED, 1);
+        assertThat(stateMachine.reportedComponents().getFirst().isHung()).isFalse();
+    }
+
+    @Test
     void failedSensorNeitherForgetsNorRepairsItsParts() {
         var unreadable = List.of(new Component(Kind.FAN, "", Health.UNKNOWN, "no answer"));
         submitReadings(Kind.FAN, Health.HEALTHY, 1);

@@ -8,7 +8,11 @@ import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
+import dev.belay.decision.CopyCheck;
+import dev.belay.decision.CopySamples;
 import dev.belay.decision.server.ServerState.Maintenance;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.VmEvent;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -48,6 +52,29 @@ class FaultyDiskStatusTest {
                 .extracting(VmForecast::explanation)
                 .hasSize(2)
                 .containsOnly("It would hang until the disk on server alpha responds again.");
+    }
+
+    @Test
+    void forecastCountsOnARepairedDisk() {
+        var web = mirroredVm("web", ALPHA, BETA);
+        var detached =
+                CopySamples.afterEvents(
+                        web,
+                        new VmEvent.CopyChecked(
+                                NOW,
+                                ReplicaIds.current(web).orElseThrow(),
+                                1,
+                                CopyCheck.sound(1).detached()));
+        var repaired = new ObservedClusterBuilder().withVms(detached);
+
+        var forecast = FailureForecaster.forecast(repaired.node(BETA), repaired.build(), NOW);
+
+        assertThat(forecast.vmForecasts())
+                .singleElement()
+                .satisfies(vm -> {
+                    assertThat(vm.outcome()).isEqualTo(VmForecast.Outcome.RESTARTS);
+                    assertThat(vm.server()).contains(ALPHA);
+                });
     }
 
     @Test

@@ -187,7 +187,7 @@ public final class CopyRepair {
                 () -> {
                     if (!member.isMirrored()
                             || !member.writesToBothCopies()
-                            || member.dependsOnMirror()) {
+                            || member.isLeavingLocalDisks()) {
                         throw new IOException("the VM no longer writes to both copies");
                     }
                     rewriter.rewrite(copies, target, ranges, () -> {});

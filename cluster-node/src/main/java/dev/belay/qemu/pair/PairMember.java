@@ -423,6 +423,7 @@ public final class PairMember {
      */
     public void borrowDisks() throws IOException {
         if (state.stage() == PairState.Stage.MIRRORED) {
+            peerLossHandler.requireNoFailedFlush();
             hasBegunBorrowing = true;
             try {
                 new DiskBorrowing(this).switchToMirror(diskCopies);
@@ -454,9 +455,12 @@ public final class PairMember {
 
     /** Returns whether reporting the mirror as lost would restart the guest. */
     boolean dependsOnMirror() {
-        return hasBegunBorrowing
-                || isBorrowingMirrorDisks()
+        return isLeavingLocalDisks()
                 || (isMirrored() && (isStorageFailing.getAsBoolean() || replica.copy().isGone()));
+    }
+
+    boolean isLeavingLocalDisks() {
+        return hasBegunBorrowing || isBorrowingMirrorDisks();
     }
 
     public boolean isBorrowingMirrorDisks() {

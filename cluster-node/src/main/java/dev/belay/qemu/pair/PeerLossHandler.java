@@ -56,6 +56,7 @@ public final class PeerLossHandler {
     private boolean outputBlocked;
 
     private volatile boolean isQemuExiting;
+    private volatile boolean hasMirrorFlushFailed;
 
     PeerLossHandler(
             PairMember member,
@@ -172,22 +173,50 @@ public final class PeerLossHandler {
         if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY
                 && Files.exists(peerLostMarker())) {
             onPeerLost("contact was lost before the node restarted");
+        } else if (member.state().stage() == PairState.Stage.MIRRORED
+                && Files.exists(peerLostMarker())) {
+            onPeerFlushFailed();
         }
     }
 
     /**
-     * Records the loss on a lockstep primary. The marker file needs no fsync, because QEMU would
-     * not survive a machine crash either.
+     * The peer may now lack writes that a later flush would not reveal. A mirror may be kept
+     * nevertheless (safety rule 47), so it is disconnected, and only a restart may use it.
+     */
+    void onPeerFlushFailed() {
+        var reason = "a flush of its disk failed";
+        if (member.state().stage() != PairState.Stage.MIRRORED) {
+            onPeerLost(reason);
+            return;
+        }
+        hasMirrorFlushFailed = true;
+        writePeerLostMarker();
+        onPeerLost(reason);
+        // The caller may be the thread that reads QEMU's replies.
+        Thread.ofVirtual()
+                .name("disconnect-" + member.replica().replicaId().vm())
+                .start(() -> member.dropMirror(reason));
+    }
+
+    void requireNoFailedFlush() {
+        if (hasMirrorFlushFailed) {
+            throw new HypervisorException("a flush of the mirror's disk has failed", false);
+        }
+    }
+
+    /**
+     * Records the loss on a lockstep primary, or a mirror's failed flush. The marker file needs no
+     * fsync, because QEMU would not survive a machine crash either.
      */
     private void writePeerLostMarker() {
-        if (member.state().stage() != PairState.Stage.LOCKSTEP_PRIMARY) {
+        if (member.state().stage() != PairState.Stage.LOCKSTEP_PRIMARY && !hasMirrorFlushFailed) {
             return;
         }
         try {
             Files.write(peerLostMarker(), new byte[0]);
         } catch (IOException e) {
             log.warn(
-                    "{}: could not record that its output is blocked, so a node restart will lose this state",
+                    "{}: could not record the loss of its peer, so a node restart will lose this state",
                     member.replica().replicaId(),
                     e);
         }

@@ -113,7 +113,7 @@ final class RollingBitmaps {
         } catch (NbdClient.DiskErrorException e) {
             // Treat the peer as lost right away. Linux returns a writeback error only once, so the
             // guest's next flush may succeed although writes are missing.
-            member.peerLossHandler().onPeerLost("a flush of its disk failed");
+            member.peerLossHandler().onPeerFlushFailed();
             throw e;
         }
 

@@ -10,6 +10,7 @@ import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.OutdatedCopyEligibility;
 import dev.belay.decision.vm.placement.PairDisks;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.placement.UnreachablePairs;
@@ -263,7 +264,13 @@ public final class VmExplanation {
 
     private static String describeEvacuationPlan(Running state, ClusterView view) {
         if (!EvacuationPolicy.shouldLeaveServer(state.vm(), state.replicaId().server(), view)) {
-            return PairDisks.peerFault(state, view).isPresent()
+            boolean isMirrorSilent =
+                    state.vm()
+                            .mirror()
+                            .filter(mirror ->
+                                    !ServerEligibility.canContinueWithoutPeer(view, mirror))
+                            .isPresent();
+            return isMirrorSilent || PairDisks.peerFault(state, view).isPresent()
                     ? "The VM stays there, because it cannot use its mirror."
                     : "The VM stays there, because its mirror covers this failure.";
         }

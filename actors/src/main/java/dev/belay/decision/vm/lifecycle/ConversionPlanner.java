@@ -89,12 +89,14 @@ final class ConversionPlanner {
         if (!target.get().name().equals(mirror.server())) {
             return replaceMirror(builder, state, purpose, target.get());
         }
-        // A copy that may differ is still better than one on a faulty disk.
-        boolean isEscape = purpose == PairPurpose.MIGRATION && PairDisks.mustKeepPeer(state, view);
-        return mayDiffer(state.vm(), mirror) && !isEscape
-                ? VmMirror.dropMirrorIfSafe(
-                        builder, state, "its disk copy must be resynced before a guest runs on it")
-                : MirrorConversion.begin(builder, primary, mirror, purpose);
+        if (mayDiffer(state.vm(), mirror) && !PairDisks.mustKeepPeer(state, view)) {
+            return VmMirror.dropMirrorIfSafe(
+                    builder, state, "its disk copy must be resynced before a guest runs on it");
+        }
+        // A copy that may differ is good enough only to escape from a faulty disk.
+        return purpose == PairPurpose.MIGRATION || !mayDiffer(state.vm(), mirror)
+                ? MirrorConversion.begin(builder, primary, mirror, purpose)
+                : builder;
     }
 
     /** Prefers the mirror's server, which has the disks, unless that breaks up anti-affinity. */

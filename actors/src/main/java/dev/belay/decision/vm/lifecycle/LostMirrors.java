@@ -4,9 +4,9 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
-import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.ReplicaId;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
  * Keeps a lost mirror's copy up to date while the guest's own disk cannot replace it (safety rule
@@ -18,19 +18,27 @@ final class LostMirrors {
     /**
      * Returns empty if the mirror may be dropped. Waiting is safe, because the loss is reported
      * again.
+     *
+     * @param beforeRestart ends whatever operation is in progress
      */
     static Optional<VmDecisionBuilder> keepIfLastCopy(
-            VmDecisionBuilder builder, VmInput loss, String reason) {
+            VmDecisionBuilder builder,
+            VmInput loss,
+            String reason,
+            UnaryOperator<VmDecisionBuilder> beforeRestart) {
         var primary = ReplicaIds.current(builder.state()).orElseThrow();
         if (!PairDisks.isUnreadable(builder.vm(), primary, builder.view())) {
             return Optional.empty();
         }
-        // If either disk only hangs, the guest can continue once that disk responds.
+        // If a disk only hangs, the guest can continue once it responds. A hung mirror is not
+        // awaited if the guest's own disk has been repaired.
         boolean mustWait =
-                loss instanceof VmInput.ReplicaHung
+                (loss instanceof VmInput.ReplicaHung
+                                && !PairDisks.isDetached(builder.vm(), primary))
                         || PairDisks.onlyHangs(builder.vm(), primary, builder.view())
                         || !ServerEligibility.isEligibleToRun(builder.view(), primary);
-        return Optional.of(mustWait ? builder : restart(builder, primary, reason));
+        return Optional.of(
+                mustWait ? builder : restart(beforeRestart.apply(builder), primary, reason));
     }
 
     private static VmDecisionBuilder restart(
@@ -42,9 +50,6 @@ final class LostMirrors {
                                         .orElseThrow(),
                                 builder.vm().mirror().orElseThrow().server(),
                                 reason);
-        if (builder.state() instanceof Syncing conversion) {
-            MirrorConversion.abandon(builder, conversion, reason);
-        }
         // A detached copy is on a repaired disk, so the VM may restart in place.
         return VmRecovery.killForRestart(
                 builder, primary, cause, !PairDisks.isDetached(builder.vm(), primary));

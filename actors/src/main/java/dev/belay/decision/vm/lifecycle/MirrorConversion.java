@@ -18,6 +18,7 @@ import dev.belay.model.ReplicaId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Changes the role of a VM's mirror, whose disks stay up to date throughout, so that the VM can
@@ -137,7 +138,7 @@ final class MirrorConversion {
                     when reporter.equals(primary)
                             && peer.equals(mirror)
                             && ServerEligibility.isEligibleToRun(context.view(), primary) ->
-                    LostMirrors.keepIfLastCopy(builder, input, reason)
+                    keepIfLastCopy(builder, state, input, reason)
                             .orElseGet(() -> dropMirror(builder, state, reason))
                             .build();
             // The server repeats these reports, and a plain mirror can then lend its disks.
@@ -305,6 +306,12 @@ final class MirrorConversion {
                 : builder;
     }
 
+    private static Optional<VmDecisionBuilder> keepIfLastCopy(
+            VmDecisionBuilder builder, Syncing state, VmInput loss, String reason) {
+        return LostMirrors.keepIfLastCopy(
+                builder, loss, reason, _ -> abandon(builder, state, reason));
+    }
+
     static VmDecisionBuilder dropMirrorIfSafe(
             VmDecisionBuilder builder, Syncing state, String reason) {
         return ServerEligibility.canContinueWithoutPeer(builder.view(), state.primary())
@@ -342,7 +349,7 @@ final class MirrorConversion {
         }
         return VmSolo.failureReason(input, state.vm().mirror().orElseThrow())
                 .map(reason ->
-                        LostMirrors.keepIfLastCopy(builder, input, reason)
+                        keepIfLastCopy(builder, state, input, reason)
                                 .orElseGet(() -> dropMirrorIfSafe(builder, state, reason)))
                 .or(() ->
                         VmSolo.failureReason(input, state.secondary())

@@ -17,6 +17,7 @@ import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
  * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of
@@ -89,7 +90,11 @@ final class VmMirror {
                     // triggers the failover.
                     Optional.of(
                             ServerEligibility.isEligibleToRun(context.view(), reporter)
-                                    ? LostMirrors.keepIfLastCopy(builder, input, reason)
+                                    ? LostMirrors.keepIfLastCopy(
+                                                    builder,
+                                                    input,
+                                                    reason,
+                                                    UnaryOperator.identity())
                                             .orElseGet(() ->
                                                     dropMirror(builder, state.replicaId(), reason))
                                             .build()
@@ -166,7 +171,11 @@ final class VmMirror {
             default ->
                     VmSolo.failureReason(input, mirror)
                             .map(reason ->
-                                    LostMirrors.keepIfLastCopy(builder, input, reason)
+                                    LostMirrors.keepIfLastCopy(
+                                                    builder,
+                                                    input,
+                                                    reason,
+                                                    UnaryOperator.identity())
                                             .orElseGet(
                                                     () -> dropFailedMirror(builder, state, reason))
                                             .build());
@@ -218,8 +227,10 @@ final class VmMirror {
         }
         if (PairEligibility.hasCandidate(
                 builder.vm(), PairPurpose.LOCKSTEP, state.replicaId(), builder.view())) {
-            return dropMirrorIfSafe(
-                    builder, state, "replacing the mirror with a lockstep secondary");
+            return PairDisks.mustKeepPeer(state, builder.view())
+                    ? builder
+                    : dropMirrorIfSafe(
+                            builder, state, "replacing the mirror with a lockstep secondary");
         }
         var priorRefusals =
                 ServerEligibility.refusalsReportedByServers(

@@ -62,9 +62,7 @@ public final class PairDisks {
     /** Returns whether an unreadable replica works again as soon as its disk responds. */
     public static boolean onlyHangs(Vm vm, ReplicaId replica, ClusterView view) {
         return !isDetached(vm, replica)
-                && failedDisk(replica.server(), view)
-                        .filter(disk -> disk.reason().equals(Component.DISK_HUNG))
-                        .isPresent();
+                && failedDisk(replica.server(), view).filter(Component::isHung).isPresent();
     }
 
     /**

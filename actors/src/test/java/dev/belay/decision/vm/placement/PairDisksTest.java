@@ -243,7 +243,34 @@ class PairDisksTest {
             assertThat(VmStateMachine.decide(state, converting(FAILED_ALPHA, HEALTHY_BETA), hang))
                     .isInstanceOf(Ignored.class);
             assertThat(copiesAfter(state, silent, TICK)).containsExactly(ALPHA, BETA);
+            assertEndsWithBothCopies(
+                    withDetached(state, ALPHA_REPLICA),
+                    converting(HEALTHY_ALPHA, HEALTHY_BETA),
+                    hang);
         }
+    }
+
+    @Test
+    void statusDoesNotCountOnAMirrorThatIsNotResponding() {
+        var view =
+                context(withComponents(HEALTHY_ALPHA, HUNG_DISK), HEALTHY_BETA.withReachable(false))
+                        .view();
+
+        assertThat(VmExplanation.of(MIRRORED, view)).contains("it cannot use its mirror");
+    }
+
+    @Test
+    void enteringLockstepDoesNotResyncTheMirrorOfAFullDisk() {
+        var toSystem = new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
+        var full = withComponents(HEALTHY_ALPHA, FULL_DISK);
+        var suspect = CopySamples.withVerdicts(MIRRORED, CopyVerdict.SOUND, CopyVerdict.SUSPECT);
+
+        assertThat(copiesAfter(suspect, converting(HEALTHY_ALPHA, HEALTHY_BETA), toSystem))
+                .containsExactly(ALPHA);
+        assertThat(copiesAfter(suspect, converting(full, HEALTHY_BETA), toSystem)).contains(BETA);
+        assertThat(copiesAfter(MIRRORED, context(HEALTHY_ALPHA, HEALTHY_BETA), toSystem))
+                .containsExactly(ALPHA);
+        assertThat(copiesAfter(MIRRORED, context(full, HEALTHY_BETA), toSystem)).contains(BETA);
     }
 
     @Test
