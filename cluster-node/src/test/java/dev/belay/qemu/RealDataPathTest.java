@@ -303,7 +303,13 @@ class RealDataPathTest {
     void mirrorWhoseFlushFailsIsLostAndLendsNoDisks() throws Exception {
         startPaired(PairLab.disk("data"), PairPurpose.MIRROR);
         DiskFaultInjector.failAll(lab.storageQmp(lab.b, 2), 1, "flush");
-        lab.runInGuest(FILL_COMMAND.formatted("urandom"));
+        Thread.startVirtualThread(() -> {
+            try {
+                lab.runInGuest(FILL_COMMAND.formatted("urandom"));
+            } catch (IOException _) {
+                // The guest pauses at its first write after the loss, and may never answer.
+            }
+        });
 
         assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class).toString())
                 .contains("a flush of its disk failed");
@@ -315,6 +321,6 @@ class RealDataPathTest {
     private void assertCannotBorrowDisks() {
         var pairs = lab.a.hypervisor().pairs();
         assertThatThrownBy(() -> awaitResult(pairs.borrowDisks(lab.replicaId(1), lab.replicaId(2))))
-                .hasMessageContaining("a flush of the mirror's disk has failed");
+                .hasMessageContaining("the mirror's disk has failed a write or flush");
     }
 }

@@ -77,6 +77,8 @@ final class DiskBorrowing {
         // which pauses the guest. An idle guest needs the explicit "stop" command.
         disconnectLocalDisks();
         qmp.run("stop");
+        // Stopping the guest flushes the mirror.
+        member.peerLossHandler().requireSoundMirror();
         for (var diskIndex : diskIndexes) {
             switchDisk(diskIndex, qmp.blockNodes());
         }

@@ -127,15 +127,8 @@ public final class PairEventHandler implements PairListener {
             if (isRead) {
                 return;
             }
-            // Once the peer is lost, requests also fail because it was disconnected.
-            if (data.path("type").asString("").equals("flush")
-                    && member.isMirrored()
-                    && peerLossHandler.isPaired()) {
-                peerLossHandler.onPeerFlushFailed();
-                return;
-            }
             var reason = data.path("error").asString("no reason given");
-            peerLossHandler.onPeerLost("a write to its disk failed (" + reason + ")");
+            peerLossHandler.onPeerDiskFailed("a write to its disk failed (" + reason + ")");
         }
     }
 

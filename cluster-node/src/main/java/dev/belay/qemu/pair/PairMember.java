@@ -423,7 +423,7 @@ public final class PairMember {
      */
     public void borrowDisks() throws IOException {
         if (state.stage() == PairState.Stage.MIRRORED) {
-            peerLossHandler.requireNoFailedFlush();
+            peerLossHandler.requireSoundMirror();
             hasBegunBorrowing = true;
             try {
                 new DiskBorrowing(this).switchToMirror(diskCopies);

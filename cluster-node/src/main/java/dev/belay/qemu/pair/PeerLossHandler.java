@@ -56,7 +56,7 @@ public final class PeerLossHandler {
     private boolean outputBlocked;
 
     private volatile boolean isQemuExiting;
-    private volatile boolean hasMirrorFlushFailed;
+    private volatile boolean hasMirrorDiskFailed;
 
     PeerLossHandler(
             PairMember member,
@@ -174,52 +174,49 @@ public final class PeerLossHandler {
                 && Files.exists(peerLostMarker())) {
             onPeerLost("contact was lost before the node restarted");
         } else if (member.state().stage() == PairState.Stage.MIRRORED
-                && Files.exists(peerLostMarker())) {
-            onPeerFlushFailed();
+                && Files.exists(mirrorFailedMarker())) {
+            onPeerDiskFailed("its disk failed before the node restarted");
         }
     }
 
     /**
-     * The peer may now lack writes that a later flush would not reveal. A mirror may be kept
-     * nevertheless (safety rule 47), so it is disconnected, and only a restart may use it.
+     * The peer may now lack cached writes, which a later flush would not reveal. A mirror may be
+     * kept nevertheless (safety rule 47), but only a restart may use it.
      */
-    void onPeerFlushFailed() {
-        var reason = "a flush of its disk failed";
-        if (member.state().stage() != PairState.Stage.MIRRORED) {
-            onPeerLost(reason);
-            return;
+    void onPeerDiskFailed(String reason) {
+        if (member.state().stage() == PairState.Stage.MIRRORED && !isLeavingPair()) {
+            hasMirrorDiskFailed = true;
+            writeMarker(mirrorFailedMarker());
         }
-        hasMirrorFlushFailed = true;
-        writePeerLostMarker();
         onPeerLost(reason);
-        // The caller may be the thread that reads QEMU's replies.
-        Thread.ofVirtual()
-                .name("disconnect-" + member.replica().replicaId().vm())
-                .start(() -> member.dropMirror(reason));
     }
 
-    void requireNoFailedFlush() {
-        if (hasMirrorFlushFailed) {
-            throw new HypervisorException("a flush of the mirror's disk has failed", false);
+    void requireSoundMirror() {
+        if (hasMirrorDiskFailed) {
+            throw new HypervisorException("the mirror's disk has failed a write or flush", false);
         }
     }
 
-    /**
-     * Records the loss on a lockstep primary, or a mirror's failed flush. The marker file needs no
-     * fsync, because QEMU would not survive a machine crash either.
-     */
     private void writePeerLostMarker() {
-        if (member.state().stage() != PairState.Stage.LOCKSTEP_PRIMARY && !hasMirrorFlushFailed) {
-            return;
+        if (member.state().stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
+            writeMarker(peerLostMarker());
         }
+    }
+
+    /** A marker needs no fsync, because QEMU would not survive a machine crash either. */
+    private void writeMarker(Path marker) {
         try {
-            Files.write(peerLostMarker(), new byte[0]);
+            Files.write(marker, new byte[0]);
         } catch (IOException e) {
             log.warn(
                     "{}: could not record the loss of its peer, so a node restart will lose this state",
                     member.replica().replicaId(),
                     e);
         }
+    }
+
+    private Path mirrorFailedMarker() {
+        return member.replica().files().mirrorFailedMarker(member.state().peer().epoch());
     }
 
     private Path peerLostMarker() {

@@ -113,7 +113,11 @@ final class RollingBitmaps {
         } catch (NbdClient.DiskErrorException e) {
             // Treat the peer as lost right away. Linux returns a writeback error only once, so the
             // guest's next flush may succeed although writes are missing.
-            member.peerLossHandler().onPeerFlushFailed();
+            var reason = "a flush of its disk failed";
+            member.peerLossHandler().onPeerDiskFailed(reason);
+            if (member.isMirrored()) {
+                member.dropMirror(reason);
+            }
             throw e;
         }
 

@@ -129,6 +129,10 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("copying");
     }
 
+    public Path mirrorFailedMarker(Epoch mirrorEpoch) {
+        return dir.resolve("mirror-failed-" + mirrorEpoch);
+    }
+
     public Path peerLostMarker(Epoch peerEpoch) {
         return dir.resolve("missed-" + peerEpoch);
     }

@@ -30,15 +30,23 @@ final class LostMirrors {
         if (!PairDisks.isUnreadable(builder.vm(), primary, builder.view())) {
             return Optional.empty();
         }
-        // If a disk only hangs, the guest can continue once it responds. A hung mirror is not
-        // awaited if the guest's own disk has been repaired.
+        // If a disk only hangs, the guest can continue once it responds.
         boolean mustWait =
-                (loss instanceof VmInput.ReplicaHung
-                                && !PairDisks.isDetached(builder.vm(), primary))
+                (loss instanceof VmInput.ReplicaHung hang && shouldAwait(builder, primary, hang))
                         || PairDisks.onlyHangs(builder.vm(), primary, builder.view())
                         || !ServerEligibility.isEligibleToRun(builder.view(), primary);
         return Optional.of(
                 mustWait ? builder : restart(beforeRestart.apply(builder), primary, reason));
+    }
+
+    /**
+     * A restart on the repaired disk is better than waiting. The report does not show that the
+     * mirror still hangs, because it is repeated even after the disk has responded.
+     */
+    private static boolean shouldAwait(
+            VmDecisionBuilder builder, ReplicaId primary, VmInput.ReplicaHung hang) {
+        return !PairDisks.isDetached(builder.vm(), primary)
+                || !PairDisks.isUnreadable(builder.vm(), hang.replicaId(), builder.view());
     }
 
     private static VmDecisionBuilder restart(

@@ -243,9 +243,15 @@ class PairDisksTest {
             assertThat(VmStateMachine.decide(state, converting(FAILED_ALPHA, HEALTHY_BETA), hang))
                     .isInstanceOf(Ignored.class);
             assertThat(copiesAfter(state, silent, TICK)).containsExactly(ALPHA, BETA);
+            var repaired = withDetached(state, ALPHA_REPLICA);
+            var respondsAgain = withComponents(HEALTHY_BETA, HUNG_DISK.onProbation());
+            assertThat(
+                            VmStateMachine.decide(
+                                    repaired, converting(HEALTHY_ALPHA, respondsAgain), hang))
+                    .isInstanceOf(Ignored.class);
             assertEndsWithBothCopies(
-                    withDetached(state, ALPHA_REPLICA),
-                    converting(HEALTHY_ALPHA, HEALTHY_BETA),
+                    repaired,
+                    converting(HEALTHY_ALPHA, withComponents(HEALTHY_BETA, HUNG_DISK)),
                     hang);
         }
     }
