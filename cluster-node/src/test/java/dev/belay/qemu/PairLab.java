@@ -24,6 +24,7 @@ import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -288,6 +289,13 @@ final class PairLab implements AutoCloseable {
 
     ProcessHandle qemuProcess(QemuLab server, int epoch) throws IOException {
         return replicaProcess(server, epoch, ReplicaFiles.Role.QEMU);
+    }
+
+    ProcessHandle relayProcess(QemuLab server, int epoch) throws IOException {
+        var replicaId = replicaId(epoch);
+        var files = ReplicaFiles.of(server.settings.runDir(), replicaId.vm(), replicaId.epoch());
+        var pidAndStartTime = Files.readString(files.relay().pidFile()).split(" ", -1);
+        return ProcessHandle.of(Long.parseLong(pidAndStartTime[0])).orElseThrow();
     }
 
     ProcessHandle replicaProcess(QemuLab server, int epoch, ReplicaFiles.Role role)

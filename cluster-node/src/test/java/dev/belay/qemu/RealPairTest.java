@@ -554,9 +554,12 @@ class RealPairTest {
 
     /**
      * Pauses and returns the secondary's storage daemon. The daemon must be idle first, or QEMU
-     * would block on pending I/O and not detect the loss of the primary.
+     * would block on pending I/O and not detect the loss of the primary. The relay is paused too,
+     * because it would otherwise start one more checkpoint, which flushes the secondary's disk.
      */
     private ProcessHandle stallSecondaryDiskAndKillPrimary() throws Exception {
+        var relay = lab.relayProcess(lab.a, 1);
+        PairLab.sendSignal(relay, "STOP");
         PairLab.sendSignal(lab.qemuProcess(lab.a, 1), "STOP");
         var storageDaemon = lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE);
         var ioStatsFile = Path.of("/proc/" + storageDaemon.pid() + "/io");
@@ -570,6 +573,7 @@ class RealPairTest {
                 });
         PairLab.sendSignal(storageDaemon, "STOP");
         lab.qemuProcess(lab.a, 1).destroyForcibly();
+        relay.destroyForcibly();
         return storageDaemon;
     }
 
