@@ -184,14 +184,21 @@ class PairDisksTest {
     }
 
     @Test
-    void failedWriteKeepsDetachedMirrorOnTheRepairedDisk() {
+    void losingBothOpenCopiesKeepsTheOneOnTheRepairedDisk() {
         var context = context(FAILED_ALPHA, HEALTHY_BETA);
-        var report = new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO");
+        var state = withDetached(MIRRORED, BETA_REPLICA);
+        var failedWrite = new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO");
 
-        assertThat(stateAfter(withDetached(MIRRORED, BETA_REPLICA), context, report))
-                .isInstanceOfSatisfying(
-                        VmState.Stopping.class,
-                        s -> assertThat(s.vm().upToDateServers()).contains(BETA));
+        assertEndsWithBothCopies(state, context, failedWrite);
+        MIRROR_LOSSES.forEach(loss -> assertEndsWithBothCopies(state, context, loss));
+    }
+
+    /** Its output is blocked until a winner is chosen. */
+    @Test
+    void claimOfLockstepPrimaryIsAcceptedDespiteItsFailedDisk() {
+        var context = context(FAILED_ALPHA, HEALTHY_BETA);
+
+        assertThat(copiesAfter(LOCKSTEP, context, MIRROR_LOSSES.getFirst())).containsExactly(ALPHA);
     }
 
     @Test
