@@ -5,7 +5,12 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.ComponentFault;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -34,6 +39,7 @@ class DoubleDiskFaultTest {
     private Optional<String> bootId;
     private String primary;
     private String peer;
+    private final List<Path> brokenProbes = new ArrayList<>();
 
     @BeforeEach
     void createVm() throws IOException {
@@ -47,6 +53,9 @@ class DoubleDiskFaultTest {
 
     @AfterEach
     void deleteVm() throws IOException {
+        for (var probe : brokenProbes) {
+            Files.delete(probe);
+        }
         cluster.belay("arm");
         cluster.lab().servers().forEach(cluster::repair);
         cluster.postServerAction(peer, "/activate");
@@ -105,13 +114,95 @@ class DoubleDiskFaultTest {
         disarmOnceIdle();
         fail(primary, ComponentFault.DISK_ERROR);
 
+        crashPeersNodeProcess();
+        startPeerAndArm();
+
+        assertGuestMovesToPeer();
+    }
+
+    /** Both disks are full, or the guest would leave its deleted file at once. */
+    @Test
+    void guestOnDeletedFileOutlastsOutageOfTheMirrorsNodeProcess() throws IOException {
+        disarmOnceIdle();
+        fail(primary, ComponentFault.DISK_FULL);
+        fail(peer, ComponentFault.DISK_FULL);
+        cluster.lab().diskCopy(primary, VM_NAME).delete();
+        cluster.awaitField(VM_NAME, "explanation", "deleted");
+
+        crashPeersNodeProcess();
+        cluster.repair(peer);
+        startPeerAndArm();
+
+        assertGuestMovesToPeer();
+    }
+
+    private void crashPeersNodeProcess() throws IOException {
         cluster.lab().crashWithoutRestart(peer);
         await().during(NODE_OUTAGE)
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> !cluster.lab().qemuProcesses(VM_NAME).isEmpty());
-        startPeerAndArm();
+    }
+
+    @Test
+    void secondaryTakesOverFromIdlePrimaryOnDeadDisk() throws IOException {
+        enterLockstepAndDisarm();
+
+        cluster.lab().injectFault(primary, ComponentFault.DISK_ERROR);
 
         assertGuestMovesToPeer();
+    }
+
+    @Test
+    void primaryOnFailedDiskYieldsToSecondaryThatWasBrieflySilent() throws IOException {
+        enterLockstepAndDisarm();
+        failTestWrites(primary);
+
+        var log = cluster.lab().logFile(primary);
+        int logLength = Files.readString(log).length();
+        cluster.lab().pauseNodeProcess(peer);
+        try {
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .pollInterval(Duration.ofMillis(10))
+                    .until(() ->
+                            Files.readString(log).indexOf("requesting to continue alone", logLength)
+                                    >= 0);
+        } finally {
+            cluster.lab().resumeNodeProcess(peer);
+        }
+
+        assertGuestMovesToPeer();
+    }
+
+    @Test
+    void lockstepVmWithFailedDiskRestartsOnItsSecondaryAfterAPowerCutThere() throws IOException {
+        enterLockstepAndDisarm();
+        long epoch = cluster.epoch(VM_NAME);
+        failTestWrites(primary);
+
+        cluster.lab().cutPower(peer);
+        cluster.awaitField(VM_NAME, "explanation", peer + " is not responding");
+        startPeerAndArm();
+
+        cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+    }
+
+    private void enterLockstepAndDisarm() throws IOException {
+        cluster.belay("vm protect %s --level system".formatted(VM_NAME));
+        cluster.awaitField(VM_NAME, "state", "Lockstep");
+        disarmOnceIdle();
+    }
+
+    /** Lockstep outlives a disk fault only if that spares the open files. */
+    private void failTestWrites(String server) throws IOException {
+        var copies = cluster.lab().diskCopy(server, VM_NAME).file().getParent().getParent();
+        for (var directory : List.of(copies, copies.getParent())) {
+            var link = Files.createSymbolicLink(directory.resolve(".link"), directory);
+            brokenProbes.add(
+                    Files.move(link, directory.resolve(".watch"), StandardCopyOption.ATOMIC_MOVE));
+        }
+        cluster.awaitField(VM_NAME, "explanation", "because the disk on server " + server);
     }
 
     @Test

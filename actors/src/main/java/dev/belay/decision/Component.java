@@ -18,6 +18,13 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
     /** The reason for a {@link Kind#DISK} that hangs. It may respond again, with nothing lost. */
     public static final String DISK_HUNG = "not responding";
 
+    /**
+     * Ends the reason for a {@link Kind#DISK} that is not mounted, if VMs have stored their files
+     * in the mount point instead. Those files work.
+     */
+    public static final String DISK_BYPASSED =
+            ", and mounting it would hide the VM disks in that directory";
+
     private static final String PROBATION =
             "it works again, and counts as healthy after a waiting time. The fault was: ";
 
@@ -97,6 +104,10 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
 
     public boolean isHung() {
         return reason.equals(DISK_HUNG);
+    }
+
+    public boolean isBypassed() {
+        return reason.endsWith(DISK_BYPASSED);
     }
 
     /** Returns whether VMs that use this component should run on another server. */

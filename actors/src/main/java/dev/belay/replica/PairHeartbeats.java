@@ -393,8 +393,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     private void sendHeartbeat(MonitoredPair pair) {
         var members = pair.members();
-        // A paused replica sends no heartbeats, so that its peer does not keep waiting for it.
-        if (pair.shouldSendHeartbeats() && !pairOperations.isPaused(members.local())) {
+        if (pair.shouldSendHeartbeats() && !pairOperations.shouldYieldToPeer(members.local())) {
             send(pair, new Heartbeat(members.local(), members.peer(), pair.receiving()));
         }
     }

@@ -137,9 +137,10 @@ public interface PairOperations {
     void onLockstepCommitted(ReplicaId replica, ReplicaId peer);
 
     /**
-     * Returns whether the replica is paused because it has no lease. This method is thread-safe.
+     * Returns whether the replica's peer should not wait for it: it is paused because it has no
+     * lease, or its claim may be ignored because of its disk (safety rule 47). Thread-safe.
      */
-    boolean isPaused(ReplicaId replica);
+    boolean shouldYieldToPeer(ReplicaId replica);
 
     /**
      * Returns whether the local replica vouches for its peer, that is, confirms that the pair is

@@ -77,7 +77,7 @@ final class FakePairOperations implements PairOperations {
     public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {}
 
     @Override
-    public boolean isPaused(ReplicaId replica) {
+    public boolean shouldYieldToPeer(ReplicaId replica) {
         return false;
     }
 

@@ -108,7 +108,9 @@ final class PairRegistry {
                         settings,
                         replica,
                         diskCopies,
-                        mirroredStallDetector::isFailing,
+                        state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP
+                                ? stallDetector::isFailing
+                                : mirroredStallDetector::isFailing,
                         packetFilter,
                         listener,
                         (vm, step) -> workQueue.runVoidExclusively(vm, step::run),

@@ -379,11 +379,12 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean isPaused(ReplicaId replicaId) {
+    public boolean shouldYieldToPeer(ReplicaId replicaId) {
         return context.replicas()
-                .find(replicaId)
-                .filter(localReplica -> localReplica.watchdogs().isPaused())
-                .isPresent();
+                        .find(replicaId)
+                        .filter(localReplica -> localReplica.watchdogs().isPaused())
+                        .isPresent()
+                || pairs.find(replicaId).filter(PairMember::isClaimingOnFaultyDisk).isPresent();
     }
 
     @Override

@@ -3983,7 +3983,7 @@ components:
       required: [vm, outcome, server, copyOn, afterMs, explanation]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
-        outcome: {type: string, enum: [STAYS_DOWN, STANDS_STILL, BOOTS, TAKEN_OVER, RUNS_ON], description: 'TAKEN_OVER: the secondary takes over with memory intact. RUNS_ON: the VM keeps running but loses its mirror or secondary'}
+        outcome: {type: string, enum: [STAYS_DOWN, STANDS_STILL, BOOTS, TAKEN_OVER, RUNS_ON], description: 'STANDS_STILL: the VM pauses until there is a quorum again or its hung disk responds. TAKEN_OVER: the secondary takes over with memory intact. RUNS_ON: the VM keeps running but loses its mirror or secondary'}
         server: {type: string, nullable: true, description: The server that would run the VM}
         copyOn: {type: string, nullable: true, description: The preferred server for the new mirror or secondary}
         afterMs: {type: integer, format: int64, nullable: true, description: The longest failover of this kind measured in this cluster}

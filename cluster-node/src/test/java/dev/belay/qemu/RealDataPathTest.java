@@ -299,10 +299,11 @@ class RealDataPathTest {
         assertThat(Files.mismatch(mirrorFile, PairLab.diskFile(lab.a, "data.raw"))).isNegative();
     }
 
-    @Test
-    void mirrorWhoseFlushFailsIsLostAndLendsNoDisks() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"flush, a flush of its disk failed", "write, a write to its disk failed"})
+    void mirrorWhoseDiskFailsIsLostAndLendsNoDisks(String ioType, String reason) throws Exception {
         startPaired(PairLab.disk("data"), PairPurpose.MIRROR);
-        DiskFaultInjector.failAll(lab.storageQmp(lab.b, 2), 1, "flush");
+        DiskFaultInjector.failAll(lab.storageQmp(lab.b, 2), 1, ioType);
         Thread.startVirtualThread(() -> {
             try {
                 lab.runInGuest(FILL_COMMAND.formatted("urandom"));
@@ -312,7 +313,7 @@ class RealDataPathTest {
         });
 
         assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class).toString())
-                .contains("a flush of its disk failed");
+                .contains(reason);
         assertCannotBorrowDisks();
         awaitResult(lab.a.simulateNodeRestart().replicas().reattach());
         assertCannotBorrowDisks();

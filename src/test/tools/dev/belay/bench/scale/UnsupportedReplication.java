@@ -70,7 +70,7 @@ final class UnsupportedReplication implements PairOperations {
     public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {}
 
     @Override
-    public boolean isPaused(ReplicaId replica) {
+    public boolean shouldYieldToPeer(ReplicaId replica) {
         return false;
     }
 

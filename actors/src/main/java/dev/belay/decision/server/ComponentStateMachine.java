@@ -77,8 +77,10 @@ public record ComponentStateMachine(
                 return with(reading, 0, 0);
             }
             if (reading.isFull() != reported.offProbation().isFull()
-                    || reading.isHung() != reported.offProbation().isHung()) {
-                // A full disk can still be the source of a sync, and a hung one is waited for.
+                    || reading.isHung() != reported.offProbation().isHung()
+                    || reading.isBypassed() != reported.isBypassed()) {
+                // A full or bypassed disk can be the source of a sync, and a hung one is waited
+                // for.
                 return with(reading, 0, 0);
             }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:

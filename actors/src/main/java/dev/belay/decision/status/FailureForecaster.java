@@ -252,7 +252,7 @@ public final class FailureForecaster {
         if (vmState instanceof Lockstep pair) {
             var failedMember =
                     isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
-            var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
+            var survivor = pair.peerOf(failedMember);
             if (isServerResponding(survivor)) {
                 next =
                         simulation.applyInput(
@@ -262,6 +262,13 @@ public final class FailureForecaster {
         }
         for (var input : notificationsByVm.getOrDefault(name, List.of())) {
             next = simulation.applyInput(next, input);
+        }
+        if (next instanceof VmState.GoingSolo solo
+                && PairDisks.isDetached(solo.vm(), solo.winner())) {
+            // A survivor whose files no longer work is killed.
+            next =
+                    simulation.applyInput(
+                            new VmState.Running(solo.vm(), solo.winner()), new VmInput.Tick());
         }
         next = confirmPowerOffIfFenceAgentWould(next);
         boolean waitsForDependencies =
@@ -277,7 +284,7 @@ public final class FailureForecaster {
         if (next instanceof VmState.Stopping stopping
                 && !stopping.restartElsewhere()
                 && PairDisks.isDetached(stopping.vm(), stopping.replicaId())) {
-            // The guest ends with its mirror, and starts again on its repaired disk.
+            // The guest ends with its peer, and starts again on its repaired disk.
             next =
                     simulation.applyInput(
                             next,
@@ -286,15 +293,9 @@ public final class FailureForecaster {
             restarts = true;
         }
         next = simulation.simulateServerReplies(next);
-        var diskFault = describeFatalDiskFault(next);
+        var diskFault = forecastDiskFault(vmState, next);
         if (diskFault.isPresent()) {
-            return new VmForecast(
-                    name,
-                    Outcome.STAYS_DOWN,
-                    Optional.empty(),
-                    Optional.empty(),
-                    Optional.empty(),
-                    diskFault.get());
+            return diskFault.get();
         }
         var finalServer =
                 ReplicaIds.current(next)
@@ -342,23 +343,34 @@ public final class FailureForecaster {
     }
 
     /** A guest that is left with only a failed disk completes no further request. */
-    private Optional<String> describeFatalDiskFault(VmState state) {
-        var view = simulation.view();
-        if (!(state instanceof Present present)) {
+    private Optional<VmForecast> forecastDiskFault(Present before, VmState after) {
+        if (!(after instanceof Present present) || !present.spec().isMirrored()) {
             return Optional.empty();
         }
+        var view = simulation.view();
         var vm = present.vm();
-        return ReplicaIds.current(state)
+        return ReplicaIds.current(after)
                 .filter(replica -> !replica.server().equals(failedNode.name()))
                 .filter(replica -> PairDisks.isUnreadable(vm, replica, view))
-                .flatMap(replica ->
-                        PairDisks.fault(vm, replica, view)
-                                .map(fault ->
-                                        PairDisks.onlyHangs(vm, replica, view)
-                                                ? "It would hang until the disk on server %s responds again."
-                                                        .formatted(replica.server())
-                                                : "It would be left without a usable disk copy, because %s."
-                                                        .formatted(fault)));
+                .map(replica -> {
+                    boolean hangs = PairDisks.onlyHangs(vm, replica, view);
+                    boolean keepsMemory =
+                            before instanceof Lockstep
+                                    || ReplicaIds.current(before).equals(Optional.of(replica));
+                    return new VmForecast(
+                            present.name(),
+                            hangs && keepsMemory ? Outcome.PAUSES : Outcome.STAYS_DOWN,
+                            Optional.empty(),
+                            Optional.empty(),
+                            Optional.empty(),
+                            hangs
+                                    ? "It would wait until the disk on server %s responds again."
+                                            .formatted(replica.server())
+                                    : "It would be left without a usable disk copy, because %s."
+                                            .formatted(
+                                                    PairDisks.fault(vm, replica, view)
+                                                            .orElseThrow()));
+                });
     }
 
     /** A VM on a block device has a hazard unless its server has a fence agent. */

@@ -4,6 +4,7 @@ import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -79,18 +80,24 @@ public record Forecast(
 
     static Forecast of(ServerName server, List<VmForecast> vmForecasts) {
         var downVms = vmsWithOutcome(Outcome.STAYS_DOWN, vmForecasts);
+        var pausedVms = vmsWithOutcome(Outcome.PAUSES, vmForecasts);
         long restartCount = vmsWithOutcome(Outcome.RESTARTS, vmForecasts).size();
+        var effects = new ArrayList<String>();
+        if (!downVms.isEmpty()) {
+            effects.add(Phrases.joinNames(downVms) + stayDown(downVms));
+        }
+        if (!pausedVms.isEmpty()) {
+            effects.add(Phrases.joinNames(pausedVms) + pause(pausedVms) + " on a hung disk");
+        }
         return new Forecast(
                 server,
                 "If %s fails now, %s"
                         .formatted(
                                 server,
-                                downVms.isEmpty()
+                                effects.isEmpty()
                                         ? "all VMs keep running or recover"
-                                        : Phrases.joinNames(downVms)
-                                                + (downVms.size() == 1 ? " stays" : " stay")
-                                                + " down"),
-                shortSummary(downVms.size(), restartCount),
+                                        : String.join(", and ", effects)),
+                shortSummary(downVms, pausedVms, restartCount),
                 "%s This is only a prediction, based on the current cluster state."
                         .formatted(
                                 restartCount == 0
@@ -99,13 +106,25 @@ public record Forecast(
                 vmForecasts);
     }
 
-    private static String shortSummary(long downCount, long restartCount) {
-        if (downCount > 0) {
-            return Phrases.count(downCount, "VM") + (downCount == 1 ? " stays" : " stay") + " down";
+    private static String shortSummary(
+            List<VmName> downVms, List<VmName> pausedVms, long restartCount) {
+        if (!downVms.isEmpty()) {
+            return Phrases.count(downVms.size(), "VM") + stayDown(downVms);
+        }
+        if (!pausedVms.isEmpty()) {
+            return Phrases.count(pausedVms.size(), "VM") + pause(pausedVms);
         }
         return restartCount == 0
                 ? NO_DOWNTIME
                 : Phrases.count(restartCount, "VM") + " would restart";
+    }
+
+    private static String stayDown(List<VmName> vms) {
+        return vms.size() == 1 ? " stays down" : " stay down";
+    }
+
+    private static String pause(List<VmName> vms) {
+        return vms.size() == 1 ? " pauses" : " pause";
     }
 
     private static List<VmName> vmsWithOutcome(Outcome outcome, List<VmForecast> vmForecasts) {

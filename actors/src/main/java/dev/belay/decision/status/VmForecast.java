@@ -26,10 +26,7 @@ public record VmForecast(
     public enum Outcome {
         /** The VM stays down until an operator acts. */
         STAYS_DOWN,
-        /**
-         * The cluster loses its quorum, so the VM pauses until a majority of the voting nodes is
-         * back.
-         */
+        /** The VM pauses until the cluster has a quorum again, or until its hung disk responds. */
         @WireName("STANDS_STILL")
         PAUSES,
         /** The VM boots again, usually on another server. */

@@ -74,6 +74,22 @@ class ComponentStateMachineTest {
     }
 
     @Test
+    void unmountedDiskIsReportedAgainWhenVmsBeginOrCeaseToBypassIt() {
+        var healthy = new Component(Kind.DISK, "/srv", Health.HEALTHY, "");
+        var empty = new Component(Kind.DISK, "/srv", Health.FAILED, "not mounted");
+        var bypassed =
+                new Component(
+                        Kind.DISK, "/srv", Health.FAILED, "not mounted" + Component.DISK_BYPASSED);
+        stateMachine = stateMachine.onReadings(List.of(healthy));
+        for (var reading : List.of(empty, bypassed, empty)) {
+            for (int poll = 0; poll < 5; poll++) {
+                stateMachine = stateMachine.onReadings(List.of(reading));
+            }
+            assertThat(stateMachine.reportedComponents()).contains(reading);
+        }
+    }
+
+    @Test
     void failedSensorNeitherForgetsNorRepairsItsParts() {
         var unreadable = List.of(new Component(Kind.FAN, "", Health.UNKNOWN, "no answer"));
         submitReadings(Kind.FAN, Health.HEALTHY, 1);

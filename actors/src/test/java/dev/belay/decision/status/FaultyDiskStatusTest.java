@@ -2,27 +2,31 @@ package dev.belay.decision.status;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopySamples;
+import dev.belay.decision.CopyVerdict;
 import dev.belay.decision.server.ServerState.Maintenance;
+import dev.belay.decision.status.VmForecast.Outcome;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Present;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Tests what the operator is told about a server that has a VM's only usable disk copy. */
 class FaultyDiskStatusTest {
-    private static final List<Component> DEAD_DISK =
-            List.of(
-                    new Component(
-                            Component.Kind.DISK, "/srv", Component.Health.FAILED, "not writable"));
+    private static final List<Component> DEAD_DISK = failedDisk("not writable");
+    private static final List<Component> HUNG_DISK = failedDisk(Component.DISK_HUNG);
 
     private final ObservedClusterBuilder builder =
             new ObservedClusterBuilder()
@@ -30,51 +34,111 @@ class FaultyDiskStatusTest {
 
     @Test
     void forecastDoesNotCountOnADeadDisk() {
-        var forecast = FailureForecaster.forecast(builder.node(BETA), cluster(DEAD_DISK), NOW);
+        var forecast = forecastOfBeta(builder, DEAD_DISK);
 
         assertThat(forecast.vmForecasts())
                 .hasSize(2)
                 .allSatisfy(vm -> {
-                    assertThat(vm.outcome()).isEqualTo(VmForecast.Outcome.STAYS_DOWN);
+                    assertThat(vm.outcome()).isEqualTo(Outcome.STAYS_DOWN);
                     assertThat(vm.explanation()).contains("the disk on server alpha has failed");
                 });
     }
 
     @Test
     void forecastSaysThatAHungDiskMayRespondAgain() {
-        var hung =
-                new Component(
-                        Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_HUNG);
-
-        var forecast = FailureForecaster.forecast(builder.node(BETA), cluster(List.of(hung)), NOW);
+        var forecast = forecastOfBeta(builder, HUNG_DISK);
 
         assertThat(forecast.vmForecasts())
-                .extracting(VmForecast::explanation)
+                .extracting(VmForecast::outcome, VmForecast::explanation)
                 .hasSize(2)
-                .containsOnly("It would hang until the disk on server alpha responds again.");
+                .containsOnly(
+                        tuple(
+                                Outcome.PAUSES,
+                                "It would wait until the disk on server alpha responds again."));
+        assertThat(forecast.summary())
+                .isEqualTo("If beta fails now, twin and web pause on a hung disk");
+        assertThat(forecast.shortSummary()).isEqualTo("2 VMs pause");
+    }
+
+    @Test
+    void onlyALockstepGuestOutlastsItsServerOnAHungDisk() {
+        var reversed =
+                new ObservedClusterBuilder()
+                        .withVms(mirroredVm("web", BETA, ALPHA), lockstepVm("twin", BETA, ALPHA));
+
+        assertThat(forecastOfBeta(reversed, HUNG_DISK).summary())
+                .isEqualTo("If beta fails now, web stays down, and twin pauses on a hung disk");
+        assertThat(forecastOfBeta(reversed, DEAD_DISK).summary())
+                .isEqualTo("If beta fails now, twin and web stay down");
+    }
+
+    @Test
+    void forecastCountsOnFilesBesideAnUnmountedDisk() {
+        var unmounted = failedDisk("/srv is not mounted" + Component.DISK_BYPASSED);
+
+        assertThat(forecastOfBeta(builder, unmounted).vmForecasts())
+                .extracting(VmForecast::outcome)
+                .containsExactly(Outcome.KEEPS_RUNNING, Outcome.KEEPS_RUNNING);
     }
 
     @Test
     void forecastCountsOnARepairedDisk() {
-        var web = mirroredVm("web", ALPHA, BETA);
-        var detached =
-                CopySamples.afterEvents(
-                        web,
-                        new VmEvent.CopyChecked(
-                                NOW,
-                                ReplicaIds.current(web).orElseThrow(),
-                                1,
-                                CopyCheck.sound(1).detached()));
-        var repaired = new ObservedClusterBuilder().withVms(detached);
+        for (var vm :
+                List.of(
+                        mirroredVm("web", ALPHA, BETA),
+                        lockstepVm("twin", ALPHA, BETA),
+                        lockstepVm("twin", BETA, ALPHA))) {
+            var repaired = withCheckOnAlpha(vm, CopyCheck.sound(1).detached());
 
-        var forecast = FailureForecaster.forecast(repaired.node(BETA), repaired.build(), NOW);
+            assertThat(forecastOfBeta(repaired, List.of()).vmForecasts())
+                    .extracting(VmForecast::outcome, VmForecast::server)
+                    .containsExactly(tuple(Outcome.RESTARTS, Optional.of(ALPHA)));
+        }
+    }
 
-        assertThat(forecast.vmForecasts())
-                .singleElement()
-                .satisfies(vm -> {
-                    assertThat(vm.outcome()).isEqualTo(VmForecast.Outcome.RESTARTS);
-                    assertThat(vm.server()).contains(ALPHA);
-                });
+    @Test
+    void forecastDoesNotCountOnADamagedSecondary() {
+        var damaged =
+                withCheckOnAlpha(
+                        lockstepVm("twin", BETA, ALPHA), CopySamples.check(CopyVerdict.DAMAGED));
+
+        assertThat(forecastOfBeta(damaged, List.of()).vmForecasts())
+                .extracting(VmForecast::outcome)
+                .containsExactly(Outcome.STAYS_DOWN);
+    }
+
+    @Test
+    void lockstepPairWithAFaultyDiskStillWarnsOfQuorumLoss() {
+        var view = cluster(builder.withFencedServer(GAMMA), DEAD_DISK).view();
+
+        assertThat(VmExplanation.of(lockstepVm("twin", ALPHA, BETA), view))
+                .contains(
+                        "may have stalled",
+                        "Losing alpha would break quorum",
+                        "It cannot rely on its own disk copy")
+                .doesNotContain("continues without a reboot");
+    }
+
+    private static ObservedClusterBuilder withCheckOnAlpha(Present vm, CopyCheck check) {
+        var replica =
+                ReplicaIds.all(vm).stream()
+                        .filter(member -> member.server().equals(ALPHA))
+                        .findFirst()
+                        .orElseThrow();
+        return new ObservedClusterBuilder()
+                .withVms(
+                        CopySamples.afterEvents(
+                                vm, new VmEvent.CopyChecked(NOW, replica, 1, check)));
+    }
+
+    private static Forecast forecastOfBeta(
+            ObservedClusterBuilder builder, List<Component> alphaComponents) {
+        return FailureForecaster.forecast(
+                builder.node(BETA), cluster(builder, alphaComponents), NOW);
+    }
+
+    private static List<Component> failedDisk(String reason) {
+        return List.of(new Component(Component.Kind.DISK, "/srv", Component.Health.FAILED, reason));
     }
 
     @Test
@@ -96,11 +160,14 @@ class FaultyDiskStatusTest {
                         false,
                         Optional.empty(),
                         Optional.empty());
-        return NodeConcerns.findRootCauses(beta, cluster(alphaComponents)).getFirst().remedy();
+        return NodeConcerns.findRootCauses(beta, cluster(builder, alphaComponents))
+                .getFirst()
+                .remedy();
     }
 
     /** Beta is in maintenance. */
-    private ObservedCluster cluster(List<Component> alphaComponents) {
+    private static ObservedCluster cluster(
+            ObservedClusterBuilder builder, List<Component> alphaComponents) {
         var plain = builder.build();
         var view = plain.view();
         return new ObservedCluster(

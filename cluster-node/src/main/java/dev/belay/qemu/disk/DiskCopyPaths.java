@@ -5,6 +5,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ public final class DiskCopyPaths {
     static final String STAMP_FILE = "stamp.json";
     static final String LAST_RESYNC_DIRECTORY = "last-resync";
 
+    private static final String ROOT_DIRECTORY = "legs";
     private static final String COPY_SUFFIX = ".raw";
     private static final String PARTIAL_SUFFIX = ".new";
     private static final String SET_ASIDE_INFIX = ".before-";
@@ -52,7 +54,16 @@ public final class DiskCopyPaths {
     private final Path root;
 
     public DiskCopyPaths(QemuSettings settings) {
-        root = settings.disksDir().resolve("legs");
+        root = settings.disksDir().resolve(ROOT_DIRECTORY);
+    }
+
+    static boolean hasAnyCopy(Path disksDir) {
+        try (var files = Files.walk(disksDir.resolve(ROOT_DIRECTORY), 2)) {
+            return files.anyMatch(
+                    file -> file.toString().endsWith(COPY_SUFFIX) && Files.isRegularFile(file));
+        } catch (IOException | UncheckedIOException _) {
+            return false;
+        }
     }
 
     public Path root() {

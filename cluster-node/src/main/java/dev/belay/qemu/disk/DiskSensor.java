@@ -27,10 +27,15 @@ public final class DiskSensor implements Sensor {
      * The fstab is read only once. Otherwise, a new entry would count as a failure until the
      * administrator mounted it.
      */
-    private final Mounts mounts = Mounts.read();
+    private final Mounts mounts;
 
     public DiskSensor(Path disksDir) {
+        this(disksDir, Mounts.read());
+    }
+
+    DiskSensor(Path disksDir, Mounts mounts) {
         this.disksDir = disksDir;
+        this.mounts = mounts;
     }
 
     @Override
@@ -105,7 +110,12 @@ public final class DiskSensor implements Sensor {
         return Optional.of(mounts.withCurrentMounts())
                 .filter(current -> !current.mounted().isEmpty())
                 .flatMap(current -> current.findMissingMount(disksDir))
-                .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));
+                .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount))
+                .map(reason ->
+                        DiskCopyPaths.hasAnyCopy(disksDir)
+                                ? findWriteProblem(disksDir)
+                                        .orElse(reason + Component.DISK_BYPASSED)
+                                : reason);
     }
 
     private Component component(Health health, String reason) {

@@ -453,10 +453,24 @@ public final class PairMember {
                         .withConversion(state.conversion()));
     }
 
-    /** Returns whether reporting the mirror as lost would restart the guest. */
+    /** Returns whether the mirror has the only disk copy that is intact and in place. */
     boolean dependsOnMirror() {
-        return isLeavingLocalDisks()
-                || (isMirrored() && (isStorageFailing.getAsBoolean() || replica.copy().isGone()));
+        return isLeavingLocalDisks() || (isMirrored() && isOwnCopyFaulty());
+    }
+
+    /** Thread-safe. */
+    public boolean isClaimingOnFaultyDisk() {
+        return (diskStalled || isOwnCopyFaulty()) && isClaiming();
+    }
+
+    private boolean isOwnCopyFaulty() {
+        return isStorageFailing.getAsBoolean() || replica.copy().isGone();
+    }
+
+    private boolean isClaiming() {
+        return state.isLockstep()
+                && !peerLossHandler.isPeerHealthy()
+                && !peerLossHandler.isLeavingPair();
     }
 
     boolean isLeavingLocalDisks() {
@@ -550,7 +564,12 @@ public final class PairMember {
                 stalled
                         && isDiskInWritePath()
                         && (state.isLockstep() || state.stage() == PairState.Stage.MIRRORING);
-        if (diskStalled && !wasStalled && !peerLossHandler.isLeavingPair() && replica.isRunning()) {
+        // Only the last report is repeated, and a claim is still needed once the disk responds.
+        if (diskStalled
+                && !wasStalled
+                && !isClaiming()
+                && !peerLossHandler.isLeavingPair()
+                && replica.isRunning()) {
             listener.accept(
                     new ReplicaEvent.Hung(
                             replica.replicaId(),

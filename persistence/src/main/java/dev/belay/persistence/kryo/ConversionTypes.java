@@ -35,6 +35,8 @@ final class ConversionTypes {
                 "node.LockstepForecasted",
                 ServerQueryHandler.LockstepForecasted.class,
                 since(5));
+        registry.persisted(
+                1214, "vm.LockstepAbandoned/1", VmEvent.LockstepAbandoned.class, since(5));
         registry.derive(VmInput.SyncFailed.class, "kind", _ -> RefusalReason.Kind.OTHER);
     }
 }

@@ -1241,6 +1241,12 @@ class StoredTypesTest {
                         MirrorStep.CONVERT),
                 "vm.ConversionEnded/1",
                 new VmEvent.ConversionEnded(
-                        TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, true));
+                        TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, true),
+                "vm.LockstepAbandoned/1",
+                new VmEvent.LockstepAbandoned(
+                        TIMESTAMP,
+                        PRIMARY_REPLICA_ID,
+                        SECONDARY_REPLICA_ID,
+                        "the disk has failed"));
     }
 }

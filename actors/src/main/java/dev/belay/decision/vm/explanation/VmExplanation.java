@@ -343,7 +343,11 @@ public final class VmExplanation {
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
-                    "Running in lockstep on servers %s and %s.%s%s"
+                    (Stream.of(s.primary(), s.secondary())
+                                            .anyMatch(member ->
+                                                    PairDisks.isUnreadable(s.vm(), member, view))
+                                    ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"
+                                    : "Running in lockstep on servers %s and %s.%s%s")
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),

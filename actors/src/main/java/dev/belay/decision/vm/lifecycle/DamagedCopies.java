@@ -174,7 +174,7 @@ final class DamagedCopies {
 
     private static VmDecisionBuilder split(
             VmDecisionBuilder builder, Lockstep state, ReplicaId loser, String reason) {
-        var winner = loser.equals(state.primary()) ? state.secondary() : state.primary();
+        var winner = state.peerOf(loser);
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), winner)) {
             return builder;
         }

@@ -43,6 +43,10 @@ final class VmSlowPeer {
         var builder = new VmDecisionBuilder(context, state);
         return switch (state) {
             case VmState.Running s -> VmMirror.dropMirrorIfSafe(builder, s, reason).build();
+            case VmState.Lockstep s
+                    when PairDisks.isUnreadable(s.vm(), s.primary(), context.view())
+                            && s.spec().isMirrored() ->
+                    VmDecisionBuilder.ignored("its own disk cannot be read");
             case VmState.Lockstep s ->
                     VmSolo.goSolo(builder, s.primary(), s.secondary(), reason).build();
             case VmState.Syncing s when s.keepsMirror() ->

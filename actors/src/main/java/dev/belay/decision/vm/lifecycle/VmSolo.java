@@ -36,6 +36,7 @@ import java.util.stream.Stream;
  * <pre>
  *  Lockstep  --a replica is lost, fails or is no longer needed--> GoingSolo
  *  Lockstep  --both servers are lost----------------------------> FailingOver
+ *  Lockstep  --the survivor's disk cannot be read---------------> see {@link UnusableSurvivors}
  *  GoingSolo --the winner confirms that it runs alone-----------> Running
  *  GoingSolo --the winner's server is lost----------------------> FailingOver
  * </pre>
@@ -69,10 +70,11 @@ final class VmSolo {
             case VmInput.PeerLost(var reporter, var peer, var reason)
                     when isCurrentPair(state, reporter, peer)
                             && ServerEligibility.isEligibleToRun(context.view(), reporter) ->
-                    failover(
+                    onPeerLost(
                                     state,
                                     context,
                                     reporter,
+                                    input,
                                     "%s lost its lockstep connection to %s: %s"
                                             .formatted(reporter.server(), peer.server(), reason))
                             .build();
@@ -134,7 +136,8 @@ final class VmSolo {
                 yield secondaryFailure.isPresent()
                                 && ServerEligibility.canContinueWithoutPeer(
                                         context.view(), state.primary())
-                        ? failover(state, context, state.primary(), secondaryFailure.get()).build()
+                        ? onPeerLost(state, context, state.primary(), input, secondaryFailure.get())
+                                .build()
                         : VmDecisionBuilder.ignoredInput("running in lockstep", input);
             }
         };
@@ -142,12 +145,15 @@ final class VmSolo {
 
     /**
      * Makes the primary the winner after its guest panicked or powered off. Failing over would not
-     * help, because the secondary's guest panics or powers off too.
+     * help, because the secondary's guest panics or powers off too. The caller must end the
+     * primary.
      */
     static VmDecisionBuilder makePrimaryWinner(
             VmDecisionContext context, Lockstep state, String reason) {
-        return recordWinner(
-                new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
+        var builder = new VmDecisionBuilder(context, state);
+        return UnusableSurvivors.isUnusable(state, state.primary(), context)
+                ? UnusableSurvivors.endWithoutWinner(builder, state, reason)
+                : recordWinner(builder, state.primary(), state.secondary(), reason);
     }
 
     /**
@@ -156,8 +162,8 @@ final class VmSolo {
      * break the lockstep connection. If the primary is in fact down, its server soon becomes
      * unreachable, and the secondary's next report is accepted.
      *
-     * <p>A primary's report is never ignored, because the primary's output may be blocked until a
-     * winner is chosen.
+     * <p>A primary whose disk can be read is never ignored, because its output may be blocked until
+     * a winner is chosen.
      */
     private static boolean shouldIgnorePeerLoss(
             Lockstep state, VmDecisionContext context, ReplicaId reporter) {
@@ -177,7 +183,7 @@ final class VmSolo {
         boolean isSecondaryDamaged = isOnlySecondaryDamaged(state);
         if (!isSecondaryDamaged
                 && ServerEligibility.canContinueWithoutPeer(context.view(), state.secondary())) {
-            return failover(state, context, state.secondary(), reason).build();
+            return onPeerLost(state, context, state.secondary(), input, reason).build();
         }
         boolean areBothServersLost =
                 ReplicaIds.reportsServerLoss(input, state.primary())
@@ -208,12 +214,23 @@ final class VmSolo {
         return builder.build();
     }
 
+    private static VmDecisionBuilder onPeerLost(
+            Lockstep state,
+            VmDecisionContext context,
+            ReplicaId survivor,
+            VmInput loss,
+            String reason) {
+        return UnusableSurvivors.isUnusable(state, survivor, context)
+                ? UnusableSurvivors.onPeerLost(state, context, survivor, loss, reason)
+                : failover(state, context, survivor, reason);
+    }
+
     /** Lets the winner continue alone after a failure, and opens a failover report. */
     private static VmDecisionBuilder failover(
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginFailover(builder, state.primary(), reason, false);
-        return goSolo(builder.addFailoverStep(reason), winner, loserOf(state, winner), reason);
+        return goSolo(builder.addFailoverStep(reason), winner, state.peerOf(winner), reason);
     }
 
     /**
@@ -224,7 +241,7 @@ final class VmSolo {
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
-        return goSolo(builder.addFailoverStep(reason), winner, loserOf(state, winner), reason);
+        return goSolo(builder.addFailoverStep(reason), winner, state.peerOf(winner), reason);
     }
 
     static VmDecisionBuilder goSolo(
@@ -353,25 +370,39 @@ final class VmSolo {
             return MirrorConversion.begin(
                     builder, state.primary(), state.secondary(), PairPurpose.MIRROR);
         }
-        return selectWinner(builder.context(), state)
+        var selected = selectWinner(builder.context(), state);
+        if (selected.isPresent()
+                && UnusableSurvivors.isUnusable(state, selected.get(), builder.context())) {
+            // A shutdown would never finish on a dead disk.
+            return builder.vm().shouldRun()
+                            || PairDisks.onlyHangs(state.vm(), selected.get(), builder.view())
+                    ? builder
+                    : killBoth(builder, state);
+        }
+        return selected
                 // Only a stop cannot wait for the primary's disk to be repaired.
                 .filter(winner ->
-                        winner.equals(state.secondary())
-                                || !builder.vm().shouldRun()
-                                || !PairDisks.mustKeepPeer(state, builder.view()))
+                                winner.equals(state.secondary())
+                                        || !builder.vm().shouldRun()
+                                        || !PairDisks.mustKeepPeer(state, builder.view()))
                 .map(winner ->
                         goSolo(
                                 builder,
                                 winner,
-                                loserOf(state, winner),
+                                state.peerOf(winner),
                                 "the secondary is no longer needed"))
                 .orElse(builder);
     }
 
     static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {
+        var reason = "killing both instances";
         return selectWinner(builder.context(), state)
                 .map(winner -> {
-                    recordWinner(builder, winner, loserOf(state, winner), "killing both instances");
+                    if (UnusableSurvivors.isUnusable(state, winner, builder.context())) {
+                        UnusableSurvivors.endWithoutWinner(builder, state, reason);
+                        return stopReplica(builder, state.primary(), true);
+                    }
+                    recordWinner(builder, winner, state.peerOf(winner), reason);
                     return stopReplica(builder, winner, true);
                 })
                 .orElse(builder);
@@ -397,10 +428,6 @@ final class VmSolo {
                         replica.equals(state.primary()) || !isOnlySecondaryDamaged(state))
                 .filter(replica -> ServerEligibility.canContinueWithoutPeer(view, replica))
                 .findFirst();
-    }
-
-    private static ReplicaId loserOf(Lockstep state, ReplicaId winner) {
-        return winner.equals(state.primary()) ? state.secondary() : state.primary();
     }
 
     // --- Continuing alone ---

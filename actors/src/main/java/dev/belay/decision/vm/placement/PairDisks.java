@@ -51,11 +51,17 @@ public final class PairDisks {
         return vm.copyHealth().checkOf(replica).isDetached();
     }
 
-    /** Returns whether the replica cannot even be the source of a sync. A full disk can. */
+    /**
+     * Returns whether the replica cannot even be the source of a sync. A full disk can, and so can
+     * files that were never on the disk that is not mounted.
+     */
     public static boolean isUnreadable(Vm vm, ReplicaId replica, ClusterView view) {
         return isDetached(vm, replica)
                 || failedDisk(replica.server(), view)
                         .filter(disk -> !disk.isOnProbation() && !disk.isFull())
+                        .filter(disk ->
+                                !disk.isBypassed()
+                                        || vm.copyHealth().checkOf(replica).verdict().isLost())
                         .isPresent();
     }
 

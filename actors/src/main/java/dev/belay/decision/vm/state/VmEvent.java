@@ -394,6 +394,14 @@ public sealed interface VmEvent extends JournalEvent {
             Instant at, ReplicaId primary, ReplicaId secondary, @WireName("why") String reason)
             implements VmEvent {}
 
+    /**
+     * Lockstep ends without a winner, and both instances are killed. The secondary counts as the
+     * mirror until the primary has ended, so that both disk copies stay up to date (safety rule
+     * 47).
+     */
+    record LockstepAbandoned(Instant at, ReplicaId primary, ReplicaId secondary, String reason)
+            implements VmEvent {}
+
     /** A replica has terminated after it was dropped from its pair. */
     record LoserEnded(
             Instant at, @WireName("right") ReplicaId replicaId, @WireName("why") String reason)

@@ -326,6 +326,7 @@ public final class VmEventHandler {
                     VmEvent.SoloGranted _,
                     VmEvent.SoloReached _,
                     VmEvent.PairLost _,
+                    VmEvent.LockstepAbandoned _,
                     VmEvent.LoserEnded _ ->
                     applyPairEvent(state, event);
         };
@@ -449,6 +450,9 @@ public final class VmEventHandler {
             case VmEvent.SoloReached(_, var winner) -> new Running(vm, winner);
             case VmEvent.PairLost(_, var primary, var secondary, _) ->
                     new Running(vm.withTerminatingReplica(secondary), primary);
+            case VmEvent.LockstepAbandoned(_, var primary, var secondary, _) ->
+                    new Running(
+                            vm.withMirror(secondary).withTerminatingReplica(secondary), primary);
             case VmEvent.LoserEnded(_, var replicaId, _) ->
                     withVm(state, vm.withoutTerminatingReplica(replicaId));
             default -> throw corruptHistory(state, event);

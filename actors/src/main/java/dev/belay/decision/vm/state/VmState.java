@@ -151,7 +151,11 @@ public sealed interface VmState {
     }
 
     /** The VM runs on two servers in lockstep. Either server can continue alone. */
-    record Lockstep(Vm vm, ReplicaId primary, ReplicaId secondary) implements Present {}
+    record Lockstep(Vm vm, ReplicaId primary, ReplicaId secondary) implements Present {
+        public ReplicaId peerOf(ReplicaId member) {
+            return member.equals(primary) ? secondary : primary;
+        }
+    }
 
     /**
      * The VM's two replicas have separated. The winner has been instructed to continue alone, and

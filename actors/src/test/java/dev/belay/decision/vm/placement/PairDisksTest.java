@@ -78,7 +78,7 @@ class PairDisksTest {
                     ALPHA_REPLICA,
                     BETA_REPLICA);
 
-    private static VmDecisionContext converting(ServerView... servers) {
+    static VmDecisionContext converting(ServerView... servers) {
         var plain = context(servers);
         return new VmDecisionContext(
                 plain.at(), plain.node(), plain.view(), plain.timedSteps(), true);
@@ -193,12 +193,27 @@ class PairDisksTest {
         MIRROR_LOSSES.forEach(loss -> assertEndsWithBothCopies(state, context, loss));
     }
 
-    /** Its output is blocked until a winner is chosen. */
     @Test
-    void claimOfLockstepPrimaryIsAcceptedDespiteItsFailedDisk() {
-        var context = context(FAILED_ALPHA, HEALTHY_BETA);
+    void filesBesideAnUnmountedDiskStillWork() {
+        var reason = "/srv is not mounted" + Component.DISK_BYPASSED;
+        var alpha =
+                withComponents(
+                        HEALTHY_ALPHA, new Component(Kind.DISK, "/srv", Health.FAILED, reason));
+        var context = converting(alpha, HEALTHY_BETA);
+        var loss = MIRROR_LOSSES.getLast();
 
-        assertThat(copiesAfter(LOCKSTEP, context, MIRROR_LOSSES.getFirst())).containsExactly(ALPHA);
+        for (var pair : PAIRS) {
+            assertThat(copiesAfter(pair, context, loss)).containsExactly(ALPHA);
+            var unlinked =
+                    CopySamples.afterEvents(
+                            pair,
+                            new VmEvent.CopyChecked(
+                                    Instant.EPOCH,
+                                    ALPHA_REPLICA,
+                                    1,
+                                    new CopyCheck(1, CopyVerdict.UNLINKED, "deleted")));
+            assertEndsWithBothCopies(unlinked, context, loss);
+        }
     }
 
     @Test
@@ -223,6 +238,10 @@ class PairDisksTest {
                         s -> {
                             assertThat(s.kill()).isTrue();
                             assertThat(s.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+                            var exit =
+                                    new VmInput.ReplicaGone(
+                                            ALPHA_REPLICA, VmInput.Cause.STOPPED, "killed");
+                            assertThat(copiesAfter(s, context, exit)).containsExactly(ALPHA, BETA);
                         });
     }
 
@@ -448,7 +467,7 @@ class PairDisksTest {
     }
 
     @Test
-    void slowSecondaryIsKeptWhileOwnCopyIsDetached() {
+    void slowSecondaryIsKeptWhileOwnCopyCannotBeRead() {
         var slowDisk = new Component(Kind.DISK_SPEED, "/srv", Health.DEGRADED, "it is slow");
         var context = context(HEALTHY_ALPHA, withComponents(HEALTHY_BETA, slowDisk));
         var report = new VmInput.GuestDelayed(ALPHA_REPLICA, BETA_REPLICA);
@@ -456,6 +475,8 @@ class PairDisksTest {
         assertThat(copiesAfter(LOCKSTEP, context, report)).containsExactly(ALPHA);
         assertThat(copiesAfter(withDetached(LOCKSTEP, ALPHA_REPLICA), context, report))
                 .containsExactly(ALPHA, BETA);
+        var dead = context(FAILED_ALPHA, withComponents(HEALTHY_BETA, slowDisk));
+        assertThat(copiesAfter(LOCKSTEP, dead, report)).containsExactly(ALPHA, BETA);
     }
 
     @Test
@@ -565,7 +586,17 @@ class PairDisksTest {
         var bothFailed = context(FAILED_ALPHA, withComponents(BETA_IN_MAINTENANCE, FAILED_DISK));
         assertThat(stateAfter(LOCKSTEP, bothFailed, TO_COMPONENT))
                 .isInstanceOf(VmState.Lockstep.class);
-        assertThat(stateAfter(LOCKSTEP, bothFailed, new VmInput.Stop(false)))
+        assertEndsWithBothCopies(
+                LOCKSTEP,
+                converting(FAILED_ALPHA, withComponents(BETA_IN_MAINTENANCE, FAILED_DISK)),
+                new VmInput.Stop(false));
+        var bothFull =
+                context(
+                        withComponents(HEALTHY_ALPHA, FULL_DISK),
+                        withComponents(BETA_IN_MAINTENANCE, FULL_DISK));
+        assertThat(stateAfter(LOCKSTEP, bothFull, TO_COMPONENT))
+                .isInstanceOf(VmState.Lockstep.class);
+        assertThat(stateAfter(LOCKSTEP, bothFull, new VmInput.Stop(false)))
                 .isInstanceOf(GoingSolo.class);
     }
 
