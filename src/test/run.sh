@@ -138,8 +138,7 @@ prepare_labs() { # <further part>…
 }
 
 parts_of() { # <topic>…
-  awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") { gsub(/,/, "\n", $3); print $3 }
-    END { if (index(wanted, " smoke ")) print "browser" }' "$topics_file" | sort -u
+  awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") { gsub(/,/, "\n", $3); print $3 }' "$topics_file" | sort -u
 }
 
 prepare_topics() { # <topic>…
@@ -176,10 +175,11 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
   return "$status"
 }
 
-# The analysis outlasts the tests and uses only one processor, so the format check gets the other one.
+# The format check takes half as long with the optimizing compiler.
 run_unit_tests() { # <Maven's arguments…>
   run_and_keep_logs unit "${verify[@]}" "$@" || return
-  run_maven -q spotless:check "${analysis_options[@]}" 2>&1 | tee -a "$results/unit/maven.log" && return
+  MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=4" run_maven -q spotless:check "${analysis_options[@]}" 2>&1 |
+    tee -a "$results/unit/maven.log" && return
   echo "belay: the format check failed. './belay check' formats the code" >&2
   return 1
 }

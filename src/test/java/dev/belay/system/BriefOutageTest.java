@@ -76,7 +76,6 @@ class BriefOutageTest {
     }
 
     @Test
-    @Tag("smoke")
     void vmsPauseDuringNetworkOutage() {
         assertVmsSurviveNetworkOutage();
     }

@@ -19,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
  * are printed.
  */
 @Tag("join")
-@Tag("smoke")
 class GettingStartedTest {
     private static final GuestClient GUEST = new GuestClient("10.99.0.100");
 

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  */
 class SuitePlanTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
-    private static final int SMOKE_BUDGET_SECONDS = 400;
+    private static final int SMOKE_BUDGET_SECONDS = 300;
     private static final String SMOKE = "smoke";
 
     /** Captures a group of test annotations and the name of the annotated class or method. */

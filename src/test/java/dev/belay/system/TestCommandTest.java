@@ -99,7 +99,7 @@ class TestCommandTest {
         assertThat(runExpectingExitCode(0))
                 .containsSubsequence(
                         "linted",
-                        "guest browser\n",
+                        "guest\n",
                         "verify",
                         "spotless:check",
                         "trained",
@@ -112,7 +112,7 @@ class TestCommandTest {
     @Test
     void runsOnlySmokeTestsWhenRequested() throws IOException {
         assertThat(runExpectingExitCode(0, "smoke"))
-                .containsSubsequence("guest browser\n", "-Dbelay.tags=smoke\n")
+                .containsSubsequence("guest\n", "-Dbelay.tags=smoke\n")
                 .doesNotContain("linted", "static analysis");
     }
 
