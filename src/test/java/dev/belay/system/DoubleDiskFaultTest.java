@@ -6,11 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.lab.ComponentFault;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -22,8 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Makes the disk of an idle VM faulty while its second copy is faulty too, or has to go. The
- * cluster is disarmed meanwhile, or the guest would move before the second event. Only a mirror
- * outlives disk errors: they end lockstep at once.
+ * cluster is disarmed meanwhile, or the guest would move before the second event.
  */
 @Tag("disks")
 class DoubleDiskFaultTest {
@@ -39,7 +34,6 @@ class DoubleDiskFaultTest {
     private Optional<String> bootId;
     private String primary;
     private String peer;
-    private final List<Path> brokenProbes = new ArrayList<>();
 
     @BeforeEach
     void createVm() throws IOException {
@@ -53,9 +47,6 @@ class DoubleDiskFaultTest {
 
     @AfterEach
     void deleteVm() throws IOException {
-        for (var probe : brokenProbes) {
-            Files.delete(probe);
-        }
         cluster.belay("arm");
         cluster.lab().servers().forEach(cluster::repair);
         cluster.postServerAction(peer, "/activate");
@@ -103,9 +94,7 @@ class DoubleDiskFaultTest {
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(guest.withShortTimeout().appendLineToDisk("unacknowledged")).isEmpty();
 
-        cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
-        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
-        assertThat(guest.diskLineCount()).isEqualTo(1);
+        assertVmRestartsOnPeer(epoch);
     }
 
     /** The mirror's storage daemon is paused once its lease has expired. */
@@ -126,11 +115,11 @@ class DoubleDiskFaultTest {
         disarmOnceIdle();
         fail(primary, ComponentFault.DISK_FULL);
         fail(peer, ComponentFault.DISK_FULL);
-        cluster.lab().diskCopy(primary, VM_NAME).delete();
+        Files.delete(cluster.lab().diskCopy(primary, VM_NAME).file());
         cluster.awaitField(VM_NAME, "explanation", "deleted");
 
         crashPeersNodeProcess();
-        cluster.repair(peer);
+        cluster.lab().repairNode(peer);
         startPeerAndArm();
 
         assertGuestMovesToPeer();
@@ -144,18 +133,36 @@ class DoubleDiskFaultTest {
     }
 
     @Test
-    void secondaryTakesOverFromIdlePrimaryOnDeadDisk() throws IOException {
+    void lockstepVmWithDeadDiskRestartsOnItsSecondaryAfterACrashThere() throws IOException {
         enterLockstepAndDisarm();
+        long epoch = cluster.epoch(VM_NAME);
+        fail(primary, ComponentFault.DISK_ERROR);
 
-        cluster.lab().injectFault(primary, ComponentFault.DISK_ERROR);
+        cluster.lab().qemuProcesses(VM_NAME).stream()
+                .filter(qemu -> qemu.node().equals(peer))
+                .forEach(qemu -> LockstepVmDriver.signal(qemu.pid(), "KILL"));
+        cluster.awaitField(VM_NAME, "state", "Waiting");
+        cluster.belay("arm");
 
-        assertGuestMovesToPeer();
+        assertVmRestartsOnPeer(epoch);
     }
 
     @Test
-    void primaryOnFailedDiskYieldsToSecondaryThatWasBrieflySilent() throws IOException {
+    void secondaryTakesOverAtTheFirstWriteToADeadDisk() throws IOException {
         enterLockstepAndDisarm();
-        failTestWrites(primary);
+        fail(primary, ComponentFault.DISK_ERROR);
+
+        assertThat(guest.appendLineToDisk("line")).isPresent();
+
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
+        assertThat(guest.diskLineCount()).isEqualTo(2);
+        assertThat(guest.bootId()).isEqualTo(bootId);
+    }
+
+    @Test
+    void primaryOnDeadDiskYieldsToSecondaryThatWasBrieflySilent() throws IOException {
+        enterLockstepAndDisarm();
+        fail(primary, ComponentFault.DISK_ERROR);
 
         var log = cluster.lab().logFile(primary);
         int logLength = Files.readString(log).length();
@@ -174,35 +181,22 @@ class DoubleDiskFaultTest {
     }
 
     @Test
-    void lockstepVmWithFailedDiskRestartsOnItsSecondaryAfterAPowerCutThere() throws IOException {
+    void lockstepVmWithDeadDiskRestartsOnItsSecondaryAfterAPowerCutThere() throws IOException {
         enterLockstepAndDisarm();
         long epoch = cluster.epoch(VM_NAME);
-        failTestWrites(primary);
+        fail(primary, ComponentFault.DISK_ERROR);
 
         cluster.lab().cutPower(peer);
         cluster.awaitField(VM_NAME, "explanation", peer + " is not responding");
         startPeerAndArm();
 
-        cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
-        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
-        assertThat(guest.diskLineCount()).isEqualTo(1);
+        assertVmRestartsOnPeer(epoch);
     }
 
     private void enterLockstepAndDisarm() throws IOException {
         cluster.belay("vm protect %s --level system".formatted(VM_NAME));
         cluster.awaitField(VM_NAME, "state", "Lockstep");
         disarmOnceIdle();
-    }
-
-    /** Lockstep outlives a disk fault only if that spares the open files. */
-    private void failTestWrites(String server) throws IOException {
-        var copies = cluster.lab().diskCopy(server, VM_NAME).file().getParent().getParent();
-        for (var directory : List.of(copies, copies.getParent())) {
-            var link = Files.createSymbolicLink(directory.resolve(".link"), directory);
-            brokenProbes.add(
-                    Files.move(link, directory.resolve(".watch"), StandardCopyOption.ATOMIC_MOVE));
-        }
-        cluster.awaitField(VM_NAME, "explanation", "because the disk on server " + server);
     }
 
     @Test
@@ -215,9 +209,7 @@ class DoubleDiskFaultTest {
         cluster.awaitField(VM_NAME, "state", "Waiting");
         startPeerAndArm();
 
-        cluster.awaitNewerEpoch(VM_NAME, epoch, guest);
-        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
-        assertThat(guest.diskLineCount()).isEqualTo(1);
+        assertVmRestartsOnPeer(epoch);
     }
 
     private void startPeerAndArm() throws IOException {
@@ -253,6 +245,12 @@ class DoubleDiskFaultTest {
     private void fail(String server, ComponentFault fault) {
         cluster.lab().injectFault(server, fault);
         cluster.awaitField(VM_NAME, "explanation", "because the disk on server " + server);
+    }
+
+    private void assertVmRestartsOnPeer(long oldEpoch) {
+        cluster.awaitNewerEpoch(VM_NAME, oldEpoch, guest);
+        assertThat(cluster.serverOf(VM_NAME)).isEqualTo(peer);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
     }
 
     private void assertGuestMovesToPeer() {
