@@ -130,6 +130,7 @@ class DoubleDiskFaultTest {
         await().during(NODE_OUTAGE)
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> !cluster.lab().qemuProcesses(VM_NAME).isEmpty());
+        assertThat(cluster.vm(VM_NAME).path("secondary").asString()).isEqualTo(peer);
     }
 
     @Test

@@ -347,7 +347,10 @@ public sealed interface VmInput {
 
     /** A lockstep replica's QEMU process exists, but QEMU or its disk is not responding. */
     record ReplicaHung(@WireName("right") ReplicaId replicaId, @WireName("why") String reason)
-            implements PairNotification {}
+            implements PairNotification {
+        public static final String DISK_STALLED =
+                "its server's disk has not responded for several seconds";
+    }
 
     /**
      * A planned switchover can proceed, because the final checkpoint has completed or timed out.

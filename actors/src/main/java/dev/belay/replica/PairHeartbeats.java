@@ -56,6 +56,12 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     private static final int TICKS_PER_EXTENSION_REQUEST = HEARTBEATS_PER_TIMEOUT;
 
     /**
+     * A replica whose claim may be ignored sends heartbeats so rarely that its peer claims too. It
+     * does not stop, because a secondary that has restarted waits for a first one.
+     */
+    private static final int TICKS_PER_RARE_HEARTBEAT = 4 * HEARTBEATS_PER_TIMEOUT;
+
+    /**
      * The first heartbeat gets a longer timeout, because nodes can take several seconds to
      * reconnect after an outage. Meanwhile, QEMU detects most failures through its own connections.
      * Also, the journal does not record a new pair as being in lockstep until its heartbeats
@@ -393,7 +399,8 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     private void sendHeartbeat(MonitoredPair pair) {
         var members = pair.members();
-        if (pair.shouldSendHeartbeats() && !pairOperations.shouldYieldToPeer(members.local())) {
+        // A paused replica sends no heartbeats, so that its peer does not keep waiting for it.
+        if (pair.shouldSendHeartbeats() && !pairOperations.isPaused(members.local())) {
             send(pair, new Heartbeat(members.local(), members.peer(), pair.receiving()));
         }
     }
@@ -402,8 +409,11 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         if (!pair.shouldSendHeartbeats()) {
             return pair;
         }
-        sendHeartbeat(pair);
         var members = pair.members();
+        if (tickCount % TICKS_PER_RARE_HEARTBEAT == 0
+                || !pairOperations.isClaimingOnFaultyDisk(members.local())) {
+            sendHeartbeat(pair);
+        }
         var effectiveTimeout = pair.effectiveTimeout(timeout);
         var checkResult = pair.detector().check(now(), effectiveTimeout);
         if (!checkResult.updatedDetector().hasReportedSilence()

@@ -137,10 +137,15 @@ public interface PairOperations {
     void onLockstepCommitted(ReplicaId replica, ReplicaId peer);
 
     /**
-     * Returns whether the replica's peer should not wait for it: it is paused because it has no
-     * lease, or its claim may be ignored because of its disk (safety rule 47). Thread-safe.
+     * Returns whether the replica is paused because it has no lease. This method is thread-safe.
      */
-    boolean shouldYieldToPeer(ReplicaId replica);
+    boolean isPaused(ReplicaId replica);
+
+    /**
+     * Returns whether the replica has lost its lockstep peer, but may not win because of its own
+     * disk (safety rule 47). This method is thread-safe.
+     */
+    boolean isClaimingOnFaultyDisk(ReplicaId replica);
 
     /**
      * Returns whether the local replica vouches for its peer, that is, confirms that the pair is

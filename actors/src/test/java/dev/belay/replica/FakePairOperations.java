@@ -24,6 +24,7 @@ import java.util.function.BiConsumer;
  */
 final class FakePairOperations implements PairOperations {
     volatile boolean vouchesForPeers;
+    volatile boolean claimsOnFaultyDisk;
     volatile RuntimeException conversionFailure = new UnsupportedOperationException();
     final Map<ReplicaId, Long> extendedDeadlines = new ConcurrentHashMap<>();
 
@@ -77,7 +78,12 @@ final class FakePairOperations implements PairOperations {
     public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {}
 
     @Override
-    public boolean shouldYieldToPeer(ReplicaId replica) {
+    public boolean isClaimingOnFaultyDisk(ReplicaId replica) {
+        return claimsOnFaultyDisk;
+    }
+
+    @Override
+    public boolean isPaused(ReplicaId replica) {
         return false;
     }
 

@@ -12,6 +12,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -164,6 +165,22 @@ class PairHeartbeatsTest {
         actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         assertThat(peerLostEvents).extracting(ReplicaEvent::replicaId).containsExactly(LOCAL);
+    }
+
+    @Test
+    void heartbeatsFromAFaultyDiskAreRarerThanTheTimeout() {
+        operations.claimsOnFaultyDisk = true;
+        var started = TimeMark.now();
+        var actor = spawnActor(Duration.ofMillis(60));
+        actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
+
+        await().atMost(Duration.ofSeconds(30))
+                .pollInterval(Duration.ofMillis(10))
+                .until(() -> heartbeatsWithoutAck.size() > 3);
+
+        // After the first, three of them span at least 48 ticks of 10 ms. A slow machine only adds
+        // time.
+        assertThat(started.elapsed()).isGreaterThan(Duration.ofMillis(400));
     }
 
     /** When a partition heals, both node processes may restart at slightly different times. */

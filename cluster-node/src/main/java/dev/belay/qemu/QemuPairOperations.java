@@ -379,12 +379,16 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean shouldYieldToPeer(ReplicaId replicaId) {
+    public boolean isClaimingOnFaultyDisk(ReplicaId replicaId) {
+        return pairs.find(replicaId).filter(PairMember::isClaimingOnFaultyDisk).isPresent();
+    }
+
+    @Override
+    public boolean isPaused(ReplicaId replicaId) {
         return context.replicas()
-                        .find(replicaId)
-                        .filter(localReplica -> localReplica.watchdogs().isPaused())
-                        .isPresent()
-                || pairs.find(replicaId).filter(PairMember::isClaimingOnFaultyDisk).isPresent();
+                .find(replicaId)
+                .filter(localReplica -> localReplica.watchdogs().isPaused())
+                .isPresent();
     }
 
     @Override

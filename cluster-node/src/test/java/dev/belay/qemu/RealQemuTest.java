@@ -231,12 +231,12 @@ class RealQemuTest {
         var statFile = Path.of("/proc/%d/stat".formatted(qemu("web", 1).pid()));
         lab.stopRenewingLease();
         await().atMost(TIMEOUT).until(() -> Files.readString(statFile).contains(") T "));
-        assertThat(hypervisor().pairs().shouldYieldToPeer(lab.replicaId("web", 1))).isTrue();
+        assertThat(hypervisor().pairs().isPaused(lab.replicaId("web", 1))).isTrue();
 
         lab.resumeRenewingLease();
         lab.awaitEcho(1);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
-        assertThat(hypervisor().pairs().shouldYieldToPeer(lab.replicaId("web", 1))).isFalse();
+        assertThat(hypervisor().pairs().isPaused(lab.replicaId("web", 1))).isFalse();
         assertThat(lab.events).isEmpty();
     }
 

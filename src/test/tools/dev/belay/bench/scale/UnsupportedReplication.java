@@ -70,7 +70,12 @@ final class UnsupportedReplication implements PairOperations {
     public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {}
 
     @Override
-    public boolean shouldYieldToPeer(ReplicaId replica) {
+    public boolean isClaimingOnFaultyDisk(ReplicaId replica) {
+        return false;
+    }
+
+    @Override
+    public boolean isPaused(ReplicaId replica) {
         return false;
     }
 

@@ -253,7 +253,10 @@ public final class FailureForecaster {
             var failedMember =
                     isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
             var survivor = pair.peerOf(failedMember);
-            if (isServerResponding(survivor)) {
+            // A detached secondary cannot take over, and must wait until the primary is fenced.
+            if (isServerResponding(survivor)
+                    && !(survivor.equals(pair.secondary())
+                            && PairDisks.isDetached(pair.vm(), survivor))) {
                 next =
                         simulation.applyInput(
                                 next,

@@ -3,6 +3,7 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.VmState.BackingOff;
@@ -53,9 +54,11 @@ public enum VmCondition {
             case Placing _, Starting _ -> STARTING;
             case Stopping s when !s.kill() -> REBOOTING;
             case Stopped _, Waiting _, Stopping _, FailingOver _, BackingOff _ -> DOWN;
-            // The VM runs on two servers, and one reachable server is enough.
+            // The VM runs on two servers, and one reachable server with a working disk is enough.
             case Lockstep s ->
                     UnreachablePairs.isUnreachable(s, view)
+                                    || (VmExplanation.isStatusStale(s, view)
+                                            && PairDisks.hasUnreadableMember(s, view))
                             ? POSSIBLY_DOWN
                             : fromProtection(s, view);
             case GoingSolo s -> fromProtection(s, view);

@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.decision.VmInput;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -571,9 +572,7 @@ public final class PairMember {
                 && !peerLossHandler.isLeavingPair()
                 && replica.isRunning()) {
             listener.accept(
-                    new ReplicaEvent.Hung(
-                            replica.replicaId(),
-                            "its server's disk has not responded for several seconds"));
+                    new ReplicaEvent.Hung(replica.replicaId(), VmInput.ReplicaHung.DISK_STALLED));
         }
     }
 

@@ -136,6 +136,7 @@ final class PairMonitor {
 
     private void reportHung() {
         if (hung
+                || member.isClaimingOnFaultyDisk()
                 || member.peerLossHandler().isLeavingPair()
                 || !member.state().isLockstep()
                 || !member.replica().isRunning()) {

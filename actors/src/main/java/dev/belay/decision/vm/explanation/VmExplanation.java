@@ -331,10 +331,13 @@ public final class VmExplanation {
                                     s.secondary().server(),
                                     ServerExplanation.unreachablePairMessage());
             case Lockstep s when isStatusStale(s, view) ->
-                    "Last seen running in lockstep on servers %s and %s. Not protected, because %s."
+                    "Last seen running in lockstep on servers %s and %s. %s, because %s."
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
+                                    PairDisks.hasUnreadableMember(s, view)
+                                            ? "It may have stalled"
+                                            : "Not protected",
                                     Stream.of(s.primary(), s.secondary())
                                             .flatMap(member ->
                                                     FailoverCoverage.staleReason(member, view)
@@ -343,9 +346,7 @@ public final class VmExplanation {
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
-                    (Stream.of(s.primary(), s.secondary())
-                                            .anyMatch(member ->
-                                                    PairDisks.isUnreadable(s.vm(), member, view))
+                    (PairDisks.hasUnreadableMember(s, view)
                                     ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"
                                     : "Running in lockstep on servers %s and %s.%s%s")
                             .formatted(

@@ -175,7 +175,8 @@ final class DamagedCopies {
     private static VmDecisionBuilder split(
             VmDecisionBuilder builder, Lockstep state, ReplicaId loser, String reason) {
         var winner = state.peerOf(loser);
-        if (!ServerEligibility.canContinueWithoutPeer(builder.view(), winner)) {
+        if (!ServerEligibility.canContinueWithoutPeer(builder.view(), winner)
+                || UnusableSurvivors.isUnusable(state, winner, builder.context())) {
             return builder;
         }
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);

@@ -43,7 +43,8 @@ final class UnusableSurvivors {
         var vm = state.vm();
         var view = context.view();
         var builder = new VmDecisionBuilder(context, state);
-        if (PairDisks.onlyHangs(vm, survivor, view) || mayPeerWin(state, survivor, loss, view)) {
+        if ((PairDisks.onlyHangs(vm, survivor, view) && !canPrimaryRestart(state, loss, view))
+                || mayPeerWin(state, survivor, loss, view)) {
             return builder;
         }
         var cause =
@@ -69,15 +70,26 @@ final class UnusableSurvivors {
             Lockstep state, ReplicaId survivor, VmInput loss, ClusterView view) {
         var vm = state.vm();
         var peer = state.peerOf(survivor);
-        // A hang is reported even after it has ended.
         boolean mayBeAlive =
-                loss instanceof VmInput.PeerLost || loss instanceof VmInput.ReplicaHung;
-        // A restart on the repaired disk is better than waiting for a silent server or a hung disk.
+                loss instanceof VmInput.PeerLost
+                        || (loss instanceof VmInput.ReplicaHung hang
+                                && hang.reason().equals(VmInput.ReplicaHung.DISK_STALLED));
+        // A primary can restart on its repaired disk at once. A secondary must await the primary.
         return mayBeAlive
-                && (PairDisks.isDetached(vm, survivor)
+                && (survivor.equals(state.primary()) && PairDisks.isDetached(vm, survivor)
                         ? ServerEligibility.canContinueWithoutPeer(view, peer)
                                 && !PairDisks.isUnreadable(vm, peer, view)
                         : !isDead(vm, peer, view));
+    }
+
+    /** Only the primary must end before a restart, which an instance on a hung disk cannot. */
+    private static boolean canPrimaryRestart(Lockstep state, VmInput loss, ClusterView view) {
+        var primary = state.primary();
+        return ReplicaIds.isTerminatedOrLost(loss, primary)
+                && view.server(primary.server())
+                        .filter(ClusterView.ServerView::acceptsWork)
+                        .isPresent()
+                && PairDisks.failedDisk(primary.server(), view).isEmpty();
     }
 
     private static boolean isDead(Vm vm, ReplicaId replica, ClusterView view) {

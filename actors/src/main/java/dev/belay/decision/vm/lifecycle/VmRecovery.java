@@ -478,7 +478,9 @@ public final class VmRecovery {
     private static void recordClosedCopies(VmDecisionBuilder builder, boolean hasShutDown) {
         var vm = builder.vm();
         if (hasShutDown
-                && vm.mirror().isPresent()
+                && vm.mirror()
+                        .filter(mirror -> !vm.terminatingReplicas().contains(mirror))
+                        .isPresent()
                 && vm.diskLender().isEmpty()
                 && vm.copyHealth().trackedSince().isPresent()) {
             builder.addEvent(new VmEvent.CopiesClosed(builder.at()));

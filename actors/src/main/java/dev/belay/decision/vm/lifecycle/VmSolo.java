@@ -571,6 +571,9 @@ final class VmSolo {
             case VmState.FailingOver _ ->
                     input instanceof VmInput.DeadlineExtensionExpired(var peer)
                             && peer.equals(replicaId);
+            // With two up-to-date copies, nothing else keeps an expired lease from counting as
+            // proof.
+            case VmState.Stopping s when s.vm().mirror().equals(Optional.of(replicaId)) -> false;
             case GoingSolo _, VmState.Stopping _ -> ReplicaIds.provesTermination(input, replicaId);
             default -> ReplicaIds.isTerminatedOrLost(input, replicaId);
         };

@@ -65,6 +65,15 @@ public final class PairDisks {
                         .isPresent();
     }
 
+    /**
+     * Returns whether either member's disk cannot be read. Such a member may not continue alone.
+     */
+    public static boolean hasUnreadableMember(VmState.Lockstep state, ClusterView view) {
+        return state.spec().isMirrored()
+                && (isUnreadable(state.vm(), state.primary(), view)
+                        || isUnreadable(state.vm(), state.secondary(), view));
+    }
+
     /** Returns whether an unreadable replica works again as soon as its disk responds. */
     public static boolean onlyHangs(Vm vm, ReplicaId replica, ClusterView view) {
         return !isDetached(vm, replica)

@@ -21,6 +21,8 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.VmEvent;
@@ -52,7 +54,10 @@ class UnusableSurvivorTest {
         for (var other :
                 List.of(server(peer), server(peer).withReachable(false), server(peer, HUNG))) {
             assertWaits(LOCKSTEP, context(dead, other), claim(survivor));
-            assertWaits(LOCKSTEP, context(dead, other), new VmInput.ReplicaHung(peer, "it hangs"));
+            assertWaits(
+                    LOCKSTEP,
+                    context(dead, other),
+                    new VmInput.ReplicaHung(peer, VmInput.ReplicaHung.DISK_STALLED));
         }
         assertWins(peer, LOCKSTEP, context(dead, server(peer)), claim(peer));
     }
@@ -95,9 +100,17 @@ class UnusableSurvivorTest {
         }
     }
 
+    @Test
+    void secondaryOnHungDiskIsNotAwaitedIfThePrimaryCanRestart() {
+        var context = context(server(ALPHA_REPLICA), server(BETA_REPLICA, HUNG));
+
+        assertEndsWithBothCopies(LOCKSTEP, context, crash(ALPHA_REPLICA));
+        assertEndsWithBothCopies(LOCKSTEP, context, serverLoss(ALPHA_REPLICA));
+    }
+
     @ParameterizedTest
     @MethodSource("members")
-    void repairedDiskEndsTheWaitForASilentPeer(ReplicaId survivor) {
+    void onlyThePrimarysRepairedDiskEndsTheWaitForItsPeer(ReplicaId survivor) {
         var peer = peerOf(survivor);
         var repaired =
                 CopySamples.afterEvents(
@@ -107,8 +120,58 @@ class UnusableSurvivorTest {
 
         assertWaits(repaired, context(server(survivor), server(peer)), claim(survivor));
         for (var other : List.of(server(peer).withReachable(false), server(peer, HUNG))) {
-            assertEndsWithBothCopies(repaired, context(server(survivor), other), claim(survivor));
+            var context = context(server(survivor), other);
+            if (survivor.equals(ALPHA_REPLICA)) {
+                assertEndsWithBothCopies(repaired, context, claim(survivor));
+            } else {
+                assertWaits(repaired, context, claim(survivor));
+            }
         }
+    }
+
+    /** The secondary may have extended the primary's deadline (safety rule 14). */
+    @Test
+    void expiredLeaseDoesNotProveThatAnAbandonedPrimaryHasEnded() {
+        var context =
+                context(server(ALPHA_REPLICA).withReachable(false), server(BETA_REPLICA, DEAD));
+        var leaseExpired =
+                new VmInput.FenceProved(
+                        ALPHA, ALPHA_REPLICA.incarnation(), Samples.LEASE_EXPIRY_PROOF);
+        VmState state = LOCKSTEP;
+
+        for (var input :
+                List.of(
+                        new VmInput.Stop(true),
+                        crash(BETA_REPLICA),
+                        serverLoss(ALPHA_REPLICA),
+                        leaseExpired)) {
+            state = stateAfter(state, context, input);
+        }
+        assertThat(state).isInstanceOf(VmState.FailingOver.class);
+
+        state = stateAfter(state, context, new VmInput.DeadlineExtensionExpired(BETA_REPLICA));
+        assertThat(stateAfter(state, context, leaseExpired)).isInstanceOf(VmState.Stopped.class);
+    }
+
+    @Test
+    void secondaryWithDeletedFileIsKeptWhileThePrimarysDiskIsDead() {
+        var context = context(server(ALPHA_REPLICA, DEAD), server(BETA_REPLICA));
+        var deleted =
+                new VmInput.CopyChecked(BETA_REPLICA, 1, CopySamples.check(CopyVerdict.UNLINKED));
+
+        assertThat(stateAfter(LOCKSTEP, context, deleted)).isInstanceOf(VmState.Lockstep.class);
+    }
+
+    @Test
+    void vmThatWaitsForItsPeerDoesNotCountAsUp() {
+        var silent = server(BETA_REPLICA).withReachable(false);
+        var waiting = context(server(ALPHA_REPLICA, DEAD), silent).view();
+
+        assertThat(VmCondition.of(LOCKSTEP, waiting)).isEqualTo(VmCondition.POSSIBLY_DOWN);
+        assertThat(VmExplanation.of(LOCKSTEP, waiting))
+                .contains("It may have stalled, because beta");
+        assertThat(VmCondition.of(LOCKSTEP, context(server(ALPHA_REPLICA), silent).view()))
+                .isEqualTo(VmCondition.UNPROTECTED);
     }
 
     @ParameterizedTest
@@ -195,7 +258,10 @@ class UnusableSurvivorTest {
 
     private static List<VmInput> failures(ReplicaId member) {
         return List.of(
-                crash(member), new VmInput.DiskFailed(member, "data", "EIO"), serverLoss(member));
+                crash(member),
+                new VmInput.ReplicaHung(member, "QEMU has not responded"),
+                new VmInput.DiskFailed(member, "data", "EIO"),
+                serverLoss(member));
     }
 
     private static VmInput crash(ReplicaId member) {
