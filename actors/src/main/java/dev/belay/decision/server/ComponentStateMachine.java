@@ -79,8 +79,7 @@ public record ComponentStateMachine(
             if (reading.isFull() != reported.offProbation().isFull()
                     || reading.isHung() != reported.offProbation().isHung()
                     || reading.isBypassed() != reported.isBypassed()) {
-                // A full or bypassed disk can be the source of a sync, and a hung one is waited
-                // for.
+                // A full or bypassed disk can be the source of a sync, and a hung one is awaited.
                 return with(reading, 0, 0);
             }
             // The health is unchanged, so keep the old reading. A healthy disk is the exception:

@@ -59,6 +59,7 @@ public enum VmCondition {
                     UnreachablePairs.isUnreachable(s, view)
                                     || (VmExplanation.isStatusStale(s, view)
                                             && PairDisks.hasUnreadableMember(s, view))
+                                    || PairDisks.hasHungMember(s, view)
                             ? POSSIBLY_DOWN
                             : fromProtection(s, view);
             case GoingSolo s -> fromProtection(s, view);

@@ -379,12 +379,11 @@ final class VmSolo {
                     ? builder
                     : killBoth(builder, state);
         }
-        return selected
-                // Only a stop cannot wait for the primary's disk to be repaired.
-                .filter(winner ->
-                                winner.equals(state.secondary())
-                                        || !builder.vm().shouldRun()
-                                        || !PairDisks.mustKeepPeer(state, builder.view()))
+        // Only a stop cannot wait for the primary's disk to be repaired.
+        return selected.filter(winner ->
+                        winner.equals(state.secondary())
+                                || !builder.vm().shouldRun()
+                                || !PairDisks.mustKeepPeer(state, builder.view()))
                 .map(winner ->
                         goSolo(
                                 builder,

@@ -74,6 +74,13 @@ public final class PairDisks {
                         || isUnreadable(state.vm(), state.secondary(), view));
     }
 
+    /** Every write of a lockstep guest waits for both disks. */
+    public static boolean hasHungMember(VmState.Lockstep state, ClusterView view) {
+        return state.spec().isMirrored()
+                && (onlyHangs(state.vm(), state.primary(), view)
+                        || onlyHangs(state.vm(), state.secondary(), view));
+    }
+
     /** Returns whether an unreadable replica works again as soon as its disk responds. */
     public static boolean onlyHangs(Vm vm, ReplicaId replica, ClusterView view) {
         return !isDetached(vm, replica)

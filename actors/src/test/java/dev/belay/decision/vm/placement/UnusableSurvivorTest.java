@@ -168,6 +168,8 @@ class UnusableSurvivorTest {
         var waiting = context(server(ALPHA_REPLICA, DEAD), silent).view();
 
         assertThat(VmCondition.of(LOCKSTEP, waiting)).isEqualTo(VmCondition.POSSIBLY_DOWN);
+        var hung = context(server(ALPHA_REPLICA, HUNG), server(BETA_REPLICA)).view();
+        assertThat(VmCondition.of(LOCKSTEP, hung)).isEqualTo(VmCondition.POSSIBLY_DOWN);
         assertThat(VmExplanation.of(LOCKSTEP, waiting))
                 .contains("It may have stalled, because beta");
         assertThat(VmCondition.of(LOCKSTEP, context(server(ALPHA_REPLICA), silent).view()))
