@@ -60,6 +60,9 @@ public final class HugePages {
 
     private static final Pattern ANY_MAPPING = Pattern.compile("\\p{XDigit}+-\\p{XDigit}+ .*");
 
+    /** Linux refuses to collapse any part of a mapping before the first write to it. */
+    private static final Pattern NEVER_WRITTEN = Pattern.compile("Anonymous: +0 kB");
+
     private static final Linker LINKER = Linker.nativeLinker();
     private static final MethodHandle SYSCALL =
             LINKER.downcallHandle(
@@ -99,7 +102,7 @@ public final class HugePages {
                 return;
             }
             var pendingChunks = List.<Range>of();
-            // QEMU allocates the cache shortly after the migration starts.
+            // QEMU begins to fill the cache shortly after the migration starts.
             while (pendingChunks.isEmpty()) {
                 if (shouldStop.getAsBoolean() || !Await.sleepMillis(POLL_MILLIS)) {
                     return;
@@ -173,8 +176,8 @@ public final class HugePages {
     }
 
     /**
-     * Returns the anonymous mappings that have at least the given size and are not marked for huge
-     * pages.
+     * Returns the anonymous mappings that have at least the given size, have been written to, and
+     * are not marked for huge pages.
      *
      * @param smaps lines in the format of proc_pid_smaps(5)
      */
@@ -186,6 +189,8 @@ public final class HugePages {
                 range =
                         parseAnonymousMapping(line)
                                 .filter(mapping -> mapping.to() - mapping.from() >= minBytes);
+            } else if (NEVER_WRITTEN.matcher(line).matches()) {
+                range = Optional.empty();
             } else if (line.startsWith("VmFlags:") && !line.contains(" hg")) {
                 range.ifPresent(ranges::add);
             }

@@ -33,4 +33,17 @@ class HugePagesTest {
                                 GIB))
                 .containsExactly(new HugePages.Range(0x7f5e77e00000L, 0x7f5ef7e00000L));
     }
+
+    @Test
+    void selectsMappingOnlyAfterItsFirstWrite() {
+        assertThat(HugePages.findSmallPageRanges(mappingWithWrittenKiB(0), GIB)).isEmpty();
+        assertThat(HugePages.findSmallPageRanges(mappingWithWrittenKiB(40), GIB)).hasSize(1);
+    }
+
+    private static List<String> mappingWithWrittenKiB(int size) {
+        return List.of(
+                "7f5e77e00000-7f5ef7e00000 rw-p 00000000 00:00 0 ",
+                "Anonymous:      %8d kB".formatted(size),
+                "VmFlags: rd wr mr mw me ac dd sd ");
+    }
 }
