@@ -75,11 +75,12 @@ final class UnusableSurvivors {
                         || (loss instanceof VmInput.ReplicaHung hang
                                 && hang.reason().equals(VmInput.ReplicaHung.DISK_STALLED));
         // A primary can restart on its repaired disk at once. A secondary must await the primary.
-        return mayBeAlive
-                && (survivor.equals(state.primary()) && PairDisks.isDetached(vm, survivor)
-                        ? ServerEligibility.canContinueWithoutPeer(view, peer)
-                                && !PairDisks.isUnreadable(vm, peer, view)
-                        : !isDead(vm, peer, view));
+        if (survivor.equals(state.primary()) && PairDisks.isDetached(vm, survivor)) {
+            return mayBeAlive
+                    && ServerEligibility.canContinueWithoutPeer(view, peer)
+                    && !PairDisks.isUnreadable(vm, peer, view);
+        }
+        return mayBeAlive && !isDead(vm, peer, view);
     }
 
     /** Only the primary must end before a restart, which an instance on a hung disk cannot. */
