@@ -175,7 +175,7 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
   return "$status"
 }
 
-# The format check takes half as long with the optimizing compiler.
+# The format check is CPU-bound, so it gets the optimizing compiler.
 run_unit_tests() { # <Maven's arguments…>
   run_and_keep_logs unit "${verify[@]}" "$@" || return
   MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=4" run_maven -q spotless:check "${analysis_options[@]}" 2>&1 |

@@ -590,6 +590,9 @@ class PairDisksTest {
                 LOCKSTEP,
                 converting(FAILED_ALPHA, withComponents(BETA_IN_MAINTENANCE, FAILED_DISK)),
                 new VmInput.Stop(false));
+        assertThat(stateAfter(LOCKSTEP, bothFailed, new VmInput.Stop(false)))
+                .as("beside a node of 0.4.0")
+                .isInstanceOf(GoingSolo.class);
         var bothFull =
                 context(
                         withComponents(HEALTHY_ALPHA, FULL_DISK),
