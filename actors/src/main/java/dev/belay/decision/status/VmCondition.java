@@ -31,8 +31,8 @@ public enum VmCondition {
     REBOOTING,
     DOWN,
     /**
-     * It is unknown whether the VM runs, because its server is unreachable, quorum is lost or its
-     * health check fails.
+     * It is unknown whether the VM runs, because its server is unreachable, quorum is lost, a disk
+     * that it writes to hangs, or its health check fails.
      */
     @WireName("PERHAPS_DOWN")
     POSSIBLY_DOWN,
@@ -54,12 +54,11 @@ public enum VmCondition {
             case Placing _, Starting _ -> STARTING;
             case Stopping s when !s.kill() -> REBOOTING;
             case Stopped _, Waiting _, Stopping _, FailingOver _, BackingOff _ -> DOWN;
-            // The VM runs on two servers, and one reachable server with a working disk is enough.
+            // The VM runs on two servers, so it outlasts one of them if both disks are readable.
             case Lockstep s ->
                     UnreachablePairs.isUnreachable(s, view)
                                     || (VmExplanation.isStatusStale(s, view)
                                             && PairDisks.hasUnreadableMember(s, view))
-                                    || PairDisks.hasHungMember(s, view)
                             ? POSSIBLY_DOWN
                             : fromProtection(s, view);
             case GoingSolo s -> fromProtection(s, view);
@@ -71,7 +70,8 @@ public enum VmCondition {
     }
 
     private static VmCondition fromProtection(Present state, ClusterView view) {
-        if (HealthRestarts.isFailing(state.vm())) {
+        if (HealthRestarts.isFailing(state.vm())
+                || PairDisks.hungDiskInUse(state, view).isPresent()) {
             return POSSIBLY_DOWN;
         }
         return switch (VmExplanation.protection(state, view)) {

@@ -33,6 +33,34 @@ class FaultyDiskStatusTest {
                     .withVms(mirroredVm("web", ALPHA, BETA), lockstepVm("twin", ALPHA, BETA));
 
     @Test
+    void vmWhoseWritesWaitForAHungDiskDoesNotCountAsUp() {
+        var view = cluster(builder, HUNG_DISK).view();
+
+        for (var vm :
+                List.of(
+                        mirroredVm("web", ALPHA, BETA),
+                        mirroredVm("web", BETA, ALPHA),
+                        lockstepVm("twin", ALPHA, BETA),
+                        lockstepVm("twin", BETA, ALPHA))) {
+            assertThat(VmCondition.of(vm, view)).isEqualTo(VmCondition.POSSIBLY_DOWN);
+            assertThat(VmExplanation.of(vm, view)).contains("the hung disk on server alpha");
+        }
+    }
+
+    @Test
+    void vmThatHasLeftAHungDiskCountsAsUp() {
+        var view = cluster(builder, HUNG_DISK).view();
+        var vm = mirroredVm("web", ALPHA, BETA);
+        var pair = ReplicaIds.syncedPair(vm).orElseThrow();
+        var borrowing =
+                CopySamples.afterEvents(
+                        vm, new VmEvent.LocalDisksOutdated(NOW, pair.primary(), pair.peer(), ""));
+
+        assertThat(VmCondition.of(borrowing, view)).isEqualTo(VmCondition.UNPROTECTED);
+        assertThat(VmExplanation.of(borrowing, view)).doesNotContain("writes are waiting");
+    }
+
+    @Test
     void forecastDoesNotCountOnADeadDisk() {
         var forecast = forecastOfBeta(builder, DEAD_DISK);
 

@@ -171,6 +171,7 @@ public final class VmExplanation {
                                 .map(copy -> " " + CopyExplanation.describe(copy))
                                 .orElse("")
                         + describeFaultyDisks(state, view)
+                        + describeHungDisk(state, view)
                         + describeUnhealthyServer(state, view)
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
@@ -194,6 +195,14 @@ public final class VmExplanation {
                 PairDisks.peerFault(state, view)
                         .map(" It cannot rely on its second disk copy, because %s."::formatted);
         return own.orElse("") + peer.orElse("");
+    }
+
+    private static String describeHungDisk(VmState state, ClusterView view) {
+        return state instanceof Present s && !(s instanceof FailingOver)
+                ? PairDisks.hungDiskInUse(s, view)
+                        .map(" Its writes are waiting for the hung disk on server %s."::formatted)
+                        .orElse("")
+                : "";
     }
 
     private static String describeStorageHazard(VmState state) {

@@ -9,6 +9,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Judges whether each member of a pair can store the guest's writes. No planned step moves a guest
@@ -74,11 +75,17 @@ public final class PairDisks {
                         || isUnreadable(state.vm(), state.secondary(), view));
     }
 
-    /** Every write of a lockstep guest waits for both disks. */
-    public static boolean hasHungMember(VmState.Lockstep state, ClusterView view) {
-        return state.spec().isMirrored()
-                && (onlyHangs(state.vm(), state.primary(), view)
-                        || onlyHangs(state.vm(), state.secondary(), view));
+    /** Returns a server whose disk hangs, if the guest's writes must wait for that disk. */
+    public static Optional<ServerName> hungDiskInUse(VmState.Present state, ClusterView view) {
+        var vm = state.vm();
+        var own =
+                ReplicaIds.current(state)
+                        .filter(_ -> vm.spec().usesVmStorage() && vm.diskLender().isEmpty());
+        var peer = state instanceof VmState.Lockstep s ? Optional.of(s.secondary()) : vm.mirror();
+        return Stream.concat(own.stream(), peer.filter(_ -> vm.spec().isMirrored()).stream())
+                .filter(replica -> onlyHangs(vm, replica, view))
+                .map(ReplicaId::server)
+                .findFirst();
     }
 
     /** Returns whether an unreadable replica works again as soon as its disk responds. */

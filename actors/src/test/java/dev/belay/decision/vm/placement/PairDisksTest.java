@@ -593,14 +593,15 @@ class PairDisksTest {
         assertThat(stateAfter(LOCKSTEP, bothFailed, new VmInput.Stop(false)))
                 .as("beside a node of 0.4.0")
                 .isInstanceOf(GoingSolo.class);
-        var bothFull =
-                context(
-                        withComponents(HEALTHY_ALPHA, FULL_DISK),
-                        withComponents(BETA_IN_MAINTENANCE, FULL_DISK));
-        assertThat(stateAfter(LOCKSTEP, bothFull, TO_COMPONENT))
-                .isInstanceOf(VmState.Lockstep.class);
-        assertThat(stateAfter(LOCKSTEP, bothFull, new VmInput.Stop(false)))
-                .isInstanceOf(GoingSolo.class);
+        var fullAlpha = withComponents(HEALTHY_ALPHA, FULL_DISK);
+        var fullBeta = withComponents(BETA_IN_MAINTENANCE, FULL_DISK);
+        for (var bothFull :
+                List.of(context(fullAlpha, fullBeta), converting(fullAlpha, fullBeta))) {
+            assertThat(stateAfter(LOCKSTEP, bothFull, TO_COMPONENT))
+                    .isInstanceOf(VmState.Lockstep.class);
+            assertThat(stateAfter(LOCKSTEP, bothFull, new VmInput.Stop(false)))
+                    .isInstanceOf(GoingSolo.class);
+        }
     }
 
     @Test

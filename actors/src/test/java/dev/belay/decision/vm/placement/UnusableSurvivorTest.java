@@ -191,6 +191,17 @@ class UnusableSurvivorTest {
         assertWins(survivor, waiting, context(server(survivor), silent), TICK);
     }
 
+    @ParameterizedTest
+    @MethodSource("members")
+    void stopShutsTheGuestDownOnTheDiskThatWorksAgain(ReplicaId repaired) {
+        for (var fault : List.of(DEAD, HUNG)) {
+            var context =
+                    context(server(repaired, DEAD.onProbation()), server(peerOf(repaired), fault));
+
+            assertWins(repaired, LOCKSTEP, context, new VmInput.Stop(false));
+        }
+    }
+
     @Test
     void guestThatEndsOnAnUnreadableDiskOutdatesNoCopy() {
         var context = context(server(ALPHA_REPLICA, HUNG), server(BETA_REPLICA));
@@ -202,6 +213,18 @@ class UnusableSurvivorTest {
                         new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.POWERED_OFF, ""))) {
             assertEndsWithBothCopies(LOCKSTEP, context, end);
         }
+    }
+
+    /** The secondary's overlays hold the guest's last writes, and it is killed. */
+    @Test
+    void copiesOfAnAbandonedPairDoNotCountAsEqual() {
+        var tracked = CopySamples.withVerdicts(LOCKSTEP, CopyVerdict.SOUND, CopyVerdict.SOUND);
+        var context = context(server(ALPHA_REPLICA, HUNG), server(BETA_REPLICA));
+        var exit = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.POWERED_OFF, "");
+
+        var health = ((Present) stateAfter(tracked, context, exit)).vm().copyHealth();
+
+        assertThat(health.expectedOn(BETA).wasEqual()).isFalse();
     }
 
     @Test
