@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 
 /**
@@ -25,6 +26,7 @@ import java.util.function.BiConsumer;
 final class FakePairOperations implements PairOperations {
     volatile boolean vouchesForPeers;
     volatile boolean claimsOnFaultyDisk;
+    final AtomicInteger claimChecks = new AtomicInteger();
     volatile RuntimeException conversionFailure = new UnsupportedOperationException();
     final Map<ReplicaId, Long> extendedDeadlines = new ConcurrentHashMap<>();
 
@@ -79,6 +81,7 @@ final class FakePairOperations implements PairOperations {
 
     @Override
     public boolean isClaimingOnFaultyDisk(ReplicaId replica) {
+        claimChecks.incrementAndGet();
         return claimsOnFaultyDisk;
     }
 

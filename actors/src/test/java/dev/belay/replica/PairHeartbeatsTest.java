@@ -12,7 +12,6 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -170,17 +169,25 @@ class PairHeartbeatsTest {
     @Test
     void heartbeatsFromAFaultyDiskAreRarerThanTheTimeout() {
         operations.claimsOnFaultyDisk = true;
-        var started = TimeMark.now();
-        var actor = spawnActor(Duration.ofMillis(60));
+        var ticksAtHeartbeats = new CopyOnWriteArrayList<Integer>();
+        var actor =
+                KIT.spawn(
+                        PairHeartbeats.create(
+                                Duration.ofMillis(60),
+                                LEASE_RENEWER,
+                                operations,
+                                (_, message) -> {
+                                    if (message instanceof PairHeartbeats.Heartbeat) {
+                                        ticksAtHeartbeats.add(operations.claimChecks.get());
+                                    }
+                                },
+                                peerLostEvents::add));
         actor.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
 
-        await().atMost(Duration.ofSeconds(30))
-                .pollInterval(Duration.ofMillis(10))
-                .until(() -> heartbeatsWithoutAck.size() > 3);
+        await().atMost(Duration.ofSeconds(30)).until(() -> ticksAtHeartbeats.size() > 2);
 
-        // After the first, three of them span at least 48 ticks of 10 ms. A slow machine only adds
-        // time.
-        assertThat(started.elapsed()).isGreaterThan(Duration.ofMillis(400));
+        // Each tick without a heartbeat checks the claim. A secondary's timeout is seven ticks.
+        assertThat(ticksAtHeartbeats.get(2) - ticksAtHeartbeats.get(1)).isGreaterThan(2 * 7);
     }
 
     /** When a partition heals, both node processes may restart at slightly different times. */

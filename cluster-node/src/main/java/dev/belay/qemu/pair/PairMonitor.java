@@ -134,7 +134,7 @@ final class PairMonitor {
                 });
     }
 
-    private void reportHung() {
+    void reportHung() {
         if (hung
                 || member.isClaimingOnFaultyDisk()
                 || member.peerLossHandler().isLeavingPair()
