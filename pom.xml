@@ -544,12 +544,12 @@
         <version>3.12.0</version>
         <configuration>
           <java>
+            <!-- This also removes unused imports. -->
             <googleJavaFormat>
               <version>2.0.0</version>
               <style>AOSP</style>
               <reflowLongStrings>false</reflowLongStrings>
             </googleJavaFormat>
-            <removeUnusedImports/>
           </java>
         </configuration>
         <executions>
@@ -594,6 +594,11 @@
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
             <arg>-J-Xms512m</arg>
+            <!-- A young generation that fits the processor's cache saves about a seventh. -->
+            <arg>-J-Xmn24m</arg>
+            <arg>-J-XX:MaxTenuringThreshold=1</arg>
+            <arg>-J-XX:+UseCompactObjectHeaders</arg>
+            <arg>-J-XX:ReservedCodeCacheSize=128m</arg>
             <!-- Huge pages save about a tenth of the time in a VM. The second option hides the warning on a kernel without them. -->
             <arg>-J-XX:+UseTransparentHugePages</arg>
             <arg>-J-Xlog:pagesize=off</arg>
@@ -623,7 +628,7 @@
         <version>3.7.0</version>
         <configuration>
           <!-- Most tests wait more than they compute, and what the optimizing compiler takes from them has elections time out. -->
-          <argLine>-Xmx${belay.test.heap} ${belay.test.jit} -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
+          <argLine>-Xmx${belay.test.heap} ${belay.test.jit} -XX:+UseSerialGC -XX:+UseCompactObjectHeaders -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
           <environmentVariables>
             <!-- The locale that the launcher gives Belay. In the C locale, Java accepts only ASCII file names. -->
             <LC_ALL>C.UTF-8</LC_ALL>

@@ -64,6 +64,7 @@ export LC_ALL=C
 jars=("$lib"/*.jar)
 class_path=$(IFS=: && echo "${jars[*]}")
 java=("$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:+UseCompactObjectHeaders -XX:TieredStopAtLevel=1
+  -XX:+UseTransparentHugePages -Xlog:pagesize=off
   -XX:+UnlockDiagnosticVMOptions -XX:-AOTRecordTraining
   --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
 

@@ -12,8 +12,6 @@
   <artifactId>belay-system-tests</artifactId>
   <name>Belay: tests across modules</name>
   <properties>
-    <!-- The explorer runs long enough to benefit from the optimizing JIT compiler. -->
-    <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
     <!-- One JVM may hold the explorer's states and ArchUnit's model of the whole product at once. -->
     <belay.test.heap>1g</belay.test.heap>
   </properties>
@@ -139,6 +137,18 @@
     </plugins>
   </build>
   <profiles>
+    <profile>
+      <id>deep</id>
+      <activation>
+        <property>
+          <name>belay.deep</name>
+        </property>
+      </activation>
+      <properties>
+        <!-- Only the deep searches run long enough to repay the optimizing JIT compiler. -->
+        <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
+      </properties>
+    </profile>
     <profile>
       <id>tagged</id>
       <activation>

@@ -6,8 +6,9 @@ topics_file=$root/src/test/topics.txt
 results=$root/target/test-results
 analysis_log=$results/analysis.log
 analysis_passed=$results/analysis.passed
-# Maven mostly waits for other processes, and Java's optimizing compiler would only take the processors from those.
-export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}"
+# Java's optimizing compiler would only take the processors from the tests. It doubles even the format check's CPU time.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseTransparentHugePages -Xlog:pagesize=off ${MAVEN_OPTS:-}"
+[[ $MAVEN_OPTS =~ -XX:\+Use[A-Za-z0-9]*GC ]] || MAVEN_OPTS+=" -XX:+UseSerialGC" # Java refuses two collectors.
 
 topics() { awk '/^[a-z]/ { print $1 }' "$topics_file"; }
 
@@ -175,11 +176,9 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
   return "$status"
 }
 
-# The format check is CPU-bound, so it gets the optimizing compiler.
 run_unit_tests() { # <Maven's arguments…>
   run_and_keep_logs unit "${verify[@]}" "$@" || return
-  MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=4" run_maven -q spotless:check "${analysis_options[@]}" 2>&1 |
-    tee -a "$results/unit/maven.log" && return
+  run_maven -q spotless:check "${analysis_options[@]}" 2>&1 | tee -a "$results/unit/maven.log" && return
   echo "belay: the format check failed. './belay check' formats the code" >&2
   return 1
 }
