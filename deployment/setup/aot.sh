@@ -76,7 +76,7 @@ run() { # <name> <more flags…>
 }
 run training -XX:AOTCacheOutput="$work/belay.aot" &
 node=$!
-run other &
+BELAY_QEMU=$work/none run other & # Its self-tests would teach the first node nothing.
 other=$!
 
 get() { # <path below /api/v1/>, prints the whole answer
