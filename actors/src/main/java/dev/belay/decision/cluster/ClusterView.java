@@ -8,6 +8,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
@@ -333,7 +334,7 @@ public record ClusterView(
          */
         private static boolean isUsedBy(Component component, VmSpec vm) {
             return switch (component.kind()) {
-                case DISK -> vm.usesVmStorage();
+                case DISK -> vm.disks().stream().anyMatch(disk -> disk.kind() != DiskKind.SHARED);
                 case UPLINK ->
                         vm.nics().stream().anyMatch(nic -> nic.bridge().equals(component.name()));
                 case MEMORY, TEMPERATURE, DRIVE -> true;

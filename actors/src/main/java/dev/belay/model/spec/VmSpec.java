@@ -140,11 +140,6 @@ public record VmSpec(
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
 
-    /** Returns whether any disk is stored on the VM's own server. */
-    public boolean usesVmStorage() {
-        return disks.stream().anyMatch(disk -> disk.kind() != DiskKind.SHARED);
-    }
-
     public boolean hasOnlyMirroredDisks() {
         return disks.stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }

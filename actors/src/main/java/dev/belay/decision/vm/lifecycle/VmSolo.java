@@ -370,17 +370,11 @@ final class VmSolo {
             return MirrorConversion.begin(
                     builder, state.primary(), state.secondary(), PairPurpose.MIRROR);
         }
-        var context = builder.context();
-        // A guest that must stop shuts down wherever its disk is readable, even if that is full.
-        var selected =
-                possibleWinners(context, state)
-                        .filter(member ->
-                                !builder.vm().shouldRun()
-                                        && !UnusableSurvivors.isUnusable(state, member, context))
-                        .findFirst()
-                        .or(() -> possibleWinners(context, state).findFirst());
-        if (selected.isPresent() && UnusableSurvivors.isUnusable(state, selected.get(), context)) {
-            // A shutdown would never finish on a dead disk.
+        var selected = selectWinner(builder.context(), state);
+        if (selected.isPresent()
+                && UnusableSurvivors.isUnusable(state, selected.get(), builder.context())) {
+            // A shutdown would never finish on a dead disk. A faulty secondary may lack writes, so
+            // it must not become the only copy for the sake of a shutdown.
             return builder.vm().shouldRun()
                             || PairDisks.onlyHangs(state.vm(), selected.get(), builder.view())
                     ? builder
@@ -402,8 +396,7 @@ final class VmSolo {
 
     static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {
         var reason = "killing both instances";
-        return possibleWinners(builder.context(), state)
-                .findFirst()
+        return selectWinner(builder.context(), state)
                 .map(winner -> {
                     if (UnusableSurvivors.isUnusable(state, winner, builder.context())) {
                         UnusableSurvivors.endWithoutWinner(builder, state, reason);
@@ -423,8 +416,8 @@ final class VmSolo {
                 .addAction(new VmAction.StopReplica(replicaId, kill));
     }
 
-    /** The primary comes first, unless only its disk is faulty. */
-    private static Stream<ReplicaId> possibleWinners(VmDecisionContext context, Lockstep state) {
+    /** Prefers the primary, unless only its disk is faulty. */
+    private static Optional<ReplicaId> selectWinner(VmDecisionContext context, Lockstep state) {
         var view = context.view();
         var byPreference =
                 PairDisks.mustKeepPeer(state, view) && PairDisks.peerFault(state, view).isEmpty()
@@ -433,7 +426,8 @@ final class VmSolo {
         return byPreference
                 .filter(replica ->
                         replica.equals(state.primary()) || !isOnlySecondaryDamaged(state))
-                .filter(replica -> ServerEligibility.canContinueWithoutPeer(view, replica));
+                .filter(replica -> ServerEligibility.canContinueWithoutPeer(view, replica))
+                .findFirst();
     }
 
     // --- Continuing alone ---

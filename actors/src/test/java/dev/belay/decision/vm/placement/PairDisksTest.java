@@ -54,7 +54,7 @@ import org.junit.jupiter.api.Test;
 class PairDisksTest {
     private static final Component FAILED_DISK =
             new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
-    private static final Component FULL_DISK =
+    static final Component FULL_DISK =
             new Component(Kind.DISK, "/srv", Health.FAILED, Component.DISK_FULL);
     private static final Component HUNG_DISK =
             new Component(Kind.DISK, "/srv", Health.FAILED, Component.DISK_HUNG);
