@@ -2,6 +2,7 @@ package dev.belay.os;
 
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /** Finds the real cause of a failed future. */
 public final class FutureFailures {
@@ -14,5 +15,18 @@ public final class FutureFailures {
                         && cause != null
                 ? unwrap(cause)
                 : thrown;
+    }
+
+    /** Returns the message, without the class name that a wrapper of a checked exception adds. */
+    public static String describe(@Nullable Throwable thrown) {
+        if (thrown == null) {
+            return "unknown error";
+        }
+        var cause = thrown.getCause();
+        return cause != null
+                        && cause.getMessage() != null
+                        && cause.toString().equals(thrown.getMessage())
+                ? describe(cause)
+                : String.valueOf(thrown.getMessage());
     }
 }

@@ -391,7 +391,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             ReplicaId replicaId, String operation, @Nullable Throwable failure) {
         var cause = unwrap(failure);
         getContext().getLog().warn("{} could not be {}", replicaId, operation, cause);
-        return String.valueOf(cause == null ? null : cause.getMessage());
+        return FutureFailures.describe(cause);
     }
 
     private static ReplicaInput toStartOutcome(ReplicaStatus status, long elapsedMillis) {
@@ -405,7 +405,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         getContext().getLog().warn("{} could not be started", replicaId, cause);
         return new ReplicaInput.StartFailed(
                 replicaId,
-                String.valueOf(cause == null ? null : cause.getMessage()),
+                FutureFailures.describe(cause),
                 !(cause instanceof HypervisorException hypervisorError)
                         || hypervisorError.isRetryableElsewhere(),
                 cause instanceof HypervisorException startError && startError.guestNeverRan());

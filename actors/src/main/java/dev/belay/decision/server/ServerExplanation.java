@@ -27,6 +27,9 @@ public final class ServerExplanation {
 
     private static String describeHealth(Component component) {
         var suffix = component.health() == Health.FAILED ? " has failed" : " is degraded";
+        if (component.isOnProbation()) {
+            suffix = " was faulty";
+        }
         return switch (component.kind()) {
             case DISK -> "the disk holding " + component.name() + suffix;
             case UPLINK -> "the uplink of " + component.name() + suffix;

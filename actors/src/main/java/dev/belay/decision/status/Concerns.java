@@ -3,7 +3,6 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
-import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.VmName;
@@ -43,7 +42,7 @@ final class Concerns {
             var affectedVms =
                     cause.affectedVms(impairedVms, view).stream()
                             .filter(vm ->
-                                    !HealthRestarts.isFailing(vm.vm())
+                                    !VmCondition.isGuestStalled(vm, view)
                                             || ReplicaIds.isDownOrFailingOver(vm))
                             .toList();
             affectedVms.forEach(vm -> explainedVms.add(vmName(vm)));

@@ -12,12 +12,12 @@ import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.status.VmForecast.Outcome;
+import dev.belay.decision.vm.explanation.OnlyCopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.FutileFencing;
 import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.state.GuestChecks;
-import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.LateWrites;
 import dev.belay.decision.vm.state.OnlyCopy;
 import dev.belay.decision.vm.state.ReplicaIds;
@@ -42,6 +42,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -90,13 +91,17 @@ public final class FailureForecaster {
                     cluster.vms().stream().anyMatch(vm -> runsWithoutQuorum(vm, node, cluster)));
         }
         return Forecast.of(
-                node.name(), new FailureForecaster(node, cluster, now).forecastAffectedVms());
+                node.name(),
+                new FailureForecaster(node, cluster, now).forecastAffectedVms(),
+                cluster.vms().stream()
+                        .map(vm -> VmCondition.of(vm, cluster.view()))
+                        .anyMatch(Set.of(VmCondition.DOWN, VmCondition.POSSIBLY_DOWN)::contains));
     }
 
     private static boolean runsWithoutQuorum(
             Present vmState, ObservedNode failedNode, ObservedCluster cluster) {
         return (VmCondition.of(vmState, cluster.view()).isUp()
-                        || HealthRestarts.isFailing(vmState.vm()))
+                        || VmCondition.isGuestStalled(vmState, cluster.view()))
                 && OnlyCopy.replica(vmState)
                         .filter(replica -> !replica.server().equals(failedNode.name()))
                         .isPresent();
@@ -125,13 +130,22 @@ public final class FailureForecaster {
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
-                                OnlyCopy.isOn(vmState, node.name())
-                                        ? "Down until %s and quorum are back."
-                                                .formatted(node.name())
-                                        : endsWith(node, vmState, cluster)
-                                                ? "Down until quorum is back."
-                                                : describePause(vmState.spec())))
+                                describeWithoutQuorum(vmState, node, cluster)))
                 .toList();
+    }
+
+    private static String describeWithoutQuorum(
+            Present vmState, ObservedNode node, ObservedCluster cluster) {
+        if (OnlyCopy.isOn(vmState, node.name())) {
+            return "Down until %s and quorum are back.".formatted(node.name());
+        }
+        if (OnlyCopyExplanation.isUnreachable(vmState, cluster.view())) {
+            return "It can run only on %s, which is not responding. If that is only cut off, the VM keeps running there."
+                    .formatted(OnlyCopy.replica(vmState).orElseThrow().server());
+        }
+        return endsWith(node, vmState, cluster)
+                ? "Down until quorum is back."
+                : describePause(vmState.spec());
     }
 
     private static String describePause(VmSpec spec) {

@@ -22,6 +22,8 @@ public record Forecast(
         @WireName("why") String explanation,
         @WireName("fates") List<VmForecast> vmForecasts) {
     private static final String NO_DOWNTIME = "no VM downtime";
+    private static final String ALL_RUN = "all VMs keep running or recover";
+    private static final String NO_MORE_DOWN = "no further VMs stay down";
     private static final String ALL_PAUSE = "all VMs pause";
     private static final String ALL_DOWN = "all VMs stay down, without quorum";
     private static final String NO_QUORUM = "quorum is lost";
@@ -42,7 +44,7 @@ public record Forecast(
                 !vmForecasts.isEmpty()
                         && !Set.of(ALL_PAUSE, ALL_DOWN, NO_QUORUM).contains(shortSummary);
         return summaryDependsOnVms
-                ? of(server, visible)
+                ? of(server, visible, summary.endsWith(NO_MORE_DOWN))
                 : new Forecast(server, summary, shortSummary, explanation, visible);
     }
 
@@ -78,7 +80,8 @@ public record Forecast(
                 vmForecasts);
     }
 
-    static Forecast of(ServerName server, List<VmForecast> vmForecasts) {
+    static Forecast of(ServerName server, List<VmForecast> vmForecasts, boolean mayHaveDownVms) {
+        var noEffect = mayHaveDownVms ? NO_MORE_DOWN : ALL_RUN;
         var downVms = vmsWithOutcome(Outcome.STAYS_DOWN, vmForecasts);
         var pausedVms = vmsWithOutcome(Outcome.PAUSES, vmForecasts);
         long restartCount = vmsWithOutcome(Outcome.RESTARTS, vmForecasts).size();
@@ -94,9 +97,7 @@ public record Forecast(
                 "If %s fails now, %s"
                         .formatted(
                                 server,
-                                effects.isEmpty()
-                                        ? "all VMs keep running or recover"
-                                        : String.join(", and ", effects)),
+                                effects.isEmpty() ? noEffect : String.join(", and ", effects)),
                 shortSummary(downVms, pausedVms, restartCount),
                 "%s This is only a prediction, based on the current cluster state."
                         .formatted(

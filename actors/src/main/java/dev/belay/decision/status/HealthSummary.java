@@ -111,10 +111,14 @@ public record HealthSummary(
                 .formatted(
                         Phrases.joinNames(downVms),
                         Phrases.isOrAre(downVms),
-                        VmConcerns.describe(
-                                downConditions.size() == 1
-                                        ? downConditions.getFirst()
-                                        : VmCondition.DOWN));
+                        describeDown(downConditions));
+    }
+
+    private static String describeDown(List<VmCondition> conditions) {
+        if (conditions.size() == 1) {
+            return VmConcerns.describe(conditions.getFirst());
+        }
+        return conditions.contains(VmCondition.POSSIBLY_DOWN) ? "down or possibly down" : "down";
     }
 
     private static String describeRunningVms(

@@ -235,7 +235,9 @@ final class NodeConcerns {
                         ? "Wait. The waiting time is longer if the fault has recurred."
                         : switch (component.kind()) {
                             case DISK ->
-                                    "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
+                                    component.isHung()
+                                            ? "Check the disk and its controller. If it does not respond again, power off the server, and replace the disk."
+                                            : "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
                             case DRIVE, MEMORY ->
                                     "Replace the component. VMs migrate away automatically where possible.";
                             case DISK_SPEED ->

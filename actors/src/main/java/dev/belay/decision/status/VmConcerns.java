@@ -6,6 +6,7 @@ import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.decision.vm.explanation.CopyExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmRecovery;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.PlacementRefusal;
@@ -62,7 +63,8 @@ final class VmConcerns {
         var firstState = vms.getFirst();
         var names = vms.stream().map(state -> state.name()).toList();
         var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
-        var urgency = urgency(firstState);
+        var hungDisk = PairDisks.hungDiskInUse(firstState, view);
+        var urgency = hungDisk.isPresent() ? Urgency.NOW : urgency(firstState);
         return new Concern(
                 Concern.VM_ID_PREFIX + names.getFirst(),
                 Kind.VM,
@@ -74,7 +76,10 @@ final class VmConcerns {
                                 Phrases.isOrAre(names),
                                 describe(condition)),
                 explanation,
-                urgency == Urgency.NONE ? "" : remedy(firstState, view),
+                hungDisk.map(
+                                "Check the disk on server %s. If it does not respond again, power off that server."
+                                        ::formatted)
+                        .orElseGet(() -> urgency == Urgency.NONE ? "" : remedy(firstState, view)),
                 RootCause.vmNamesWithDownStatus(vms, conditions, true),
                 RootCause.vmNamesWithDownStatus(vms, conditions, false));
     }

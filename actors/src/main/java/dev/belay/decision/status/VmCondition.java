@@ -69,9 +69,14 @@ public enum VmCondition {
         };
     }
 
+    /** Returns whether the guest seems not to work, even if its server and the cluster do. */
+    static boolean isGuestStalled(Present state, ClusterView view) {
+        return HealthRestarts.isFailing(state.vm())
+                || PairDisks.hungDiskInUse(state, view).isPresent();
+    }
+
     private static VmCondition fromProtection(Present state, ClusterView view) {
-        if (HealthRestarts.isFailing(state.vm())
-                || PairDisks.hungDiskInUse(state, view).isPresent()) {
+        if (isGuestStalled(state, view)) {
             return POSSIBLY_DOWN;
         }
         return switch (VmExplanation.protection(state, view)) {

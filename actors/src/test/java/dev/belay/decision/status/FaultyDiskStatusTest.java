@@ -6,6 +6,7 @@ import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
+import static java.util.stream.Collectors.toMap;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -13,12 +14,21 @@ import dev.belay.decision.Component;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopySamples;
 import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.Samples;
 import dev.belay.decision.server.ServerState.Maintenance;
 import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -45,6 +55,72 @@ class FaultyDiskStatusTest {
             assertThat(VmCondition.of(vm, view)).isEqualTo(VmCondition.POSSIBLY_DOWN);
             assertThat(VmExplanation.of(vm, view)).contains("the hung disk on server alpha");
         }
+    }
+
+    @Test
+    void vmThatWaitsForAHungDiskHasAnUrgentConcernOfItsOwn() {
+        var cluster = cluster(builder, HUNG_DISK);
+        var conditions =
+                cluster.vms().stream()
+                        .collect(toMap(Present::name, vm -> VmCondition.of(vm, cluster.view())));
+
+        assertThat(Concerns.of(cluster, conditions))
+                .filteredOn(concern -> concern.kind() == Concern.Kind.VM)
+                .hasSize(2)
+                .allSatisfy(concern -> {
+                    assertThat(concern.urgency()).isEqualTo(Concern.Urgency.NOW);
+                    assertThat(concern.remedy()).startsWith("Check the disk on server alpha.");
+                });
+    }
+
+    /** Such a VM needs no lease (safety rule 34). */
+    @Test
+    void forecastDoesNotBlameQuorumForAHungOnlyCopy() {
+        var spec = Samples.spec(new VmName("db"), DiskKind.MIRRORED);
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withUpToDateDisksOn(ALPHA);
+        var twoVoters =
+                new ObservedClusterBuilder()
+                        .withVms(new VmState.Running(vm, Samples.ALPHA_REPLICA))
+                        .withFencedServer(GAMMA);
+
+        var forecast = forecastOfBeta(twoVoters, HUNG_DISK);
+
+        assertThat(forecast.explanation()).contains("gamma is not responding");
+        assertThat(forecast.vmForecasts()).isEmpty();
+    }
+
+    @Test
+    void forecastForAnotherNodeDoesNotClaimThatAHungVmRuns() {
+        var elsewhere = new ObservedClusterBuilder().withVms(mirroredVm("web", ALPHA, GAMMA));
+
+        assertThat(forecastOfBeta(elsewhere, HUNG_DISK).summary())
+                .isEqualTo("If beta fails now, no further VMs stay down");
+        assertThat(forecastOfBeta(elsewhere, List.of()).summary())
+                .isEqualTo("If beta fails now, all VMs keep running or recover");
+    }
+
+    @Test
+    void localDiskHangsOnlyIfItIsInTheVmStorage() {
+        var view = cluster(builder, HUNG_DISK).view();
+
+        assertThat(VmCondition.of(runningWithLocalDisk("/srv/db.raw"), view).isUp()).isFalse();
+        assertThat(VmCondition.of(runningWithLocalDisk("/srv2/db.raw"), view).isUp()).isTrue();
+    }
+
+    private static Present runningWithLocalDisk(String path) {
+        var disk = new DiskSpec("data", DiskKind.LOCAL, Optional.of(path), "raw", 0);
+        var spec = VmSpec.of(new VmName("db"), 64).withDisks(List.of(disk));
+        return new VmState.Running(
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE), Samples.ALPHA_REPLICA);
+    }
+
+    @Test
+    void hungDiskOfASilentServerIsNotStatedAsFact() {
+        var view = cluster(builder, HUNG_DISK).view();
+        var silent = view.withServer(view.server(ALPHA).orElseThrow().withReachable(false));
+
+        assertThat(VmExplanation.of(mirroredVm("web", ALPHA, BETA), silent))
+                .doesNotContain("writes are waiting");
     }
 
     @Test

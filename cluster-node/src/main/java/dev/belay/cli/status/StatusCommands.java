@@ -142,16 +142,17 @@ public final class StatusCommands {
                             + forecast.path("why").asString(""));
             for (var vmOutcome : forecast.path("fates")) {
                 var replicaServer = vmOutcome.path("copyOn");
+                var outcome = describeOutcome(vmOutcome);
                 var replicaSuffix =
                         replicaServer.isNull()
                                 ? ""
-                                : "; then replicates to " + replicaServer.asString("");
+                                : (outcome.endsWith(".") ? " It then" : "; then")
+                                        + " replicates to "
+                                        + replicaServer.asString("");
                 out.println(
                         "  %s %s%s"
                                 .formatted(
-                                        vmOutcome.path("vm").asString(""),
-                                        describeOutcome(vmOutcome),
-                                        replicaSuffix));
+                                        vmOutcome.path("vm").asString(""), outcome, replicaSuffix));
             }
         }
 

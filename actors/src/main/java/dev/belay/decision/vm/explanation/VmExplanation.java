@@ -164,6 +164,7 @@ public final class VmExplanation {
     public static String of(VmState state, ClusterView view) {
         var text =
                 describeProblem(state)
+                        + describeHungDisk(state, view)
                         + describeState(state, view)
                         + SyncExplanation.describeDeclinedMigration(state)
                         + describeStorageHazard(state)
@@ -171,7 +172,6 @@ public final class VmExplanation {
                                 .map(copy -> " " + CopyExplanation.describe(copy))
                                 .orElse("")
                         + describeFaultyDisks(state, view)
-                        + describeHungDisk(state, view)
                         + describeUnhealthyServer(state, view)
                         + describeDeferredChange(state, view)
                         + describeLastFailure(state);
@@ -200,7 +200,7 @@ public final class VmExplanation {
     private static String describeHungDisk(VmState state, ClusterView view) {
         return state instanceof Present s && !(s instanceof FailingOver)
                 ? PairDisks.hungDiskInUse(s, view)
-                        .map(" Its writes are waiting for the hung disk on server %s."::formatted)
+                        .map("Its writes are waiting for the hung disk on server %s. "::formatted)
                         .orElse("")
                 : "";
     }

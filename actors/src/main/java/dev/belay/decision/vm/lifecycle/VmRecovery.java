@@ -228,14 +228,16 @@ public final class VmRecovery {
         // either a user requested the restart or the guest powered itself off.
         boolean isPlannedRestart =
                 stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
+        boolean hasFailed = !shouldStayStopped && !isPlannedRestart;
+        // The server only knows that it was asked to stop the replica, and not why.
+        var reason =
+                stopping.vm()
+                        .failover()
+                        .filter(_ -> hasFailed && cause == Cause.STOPPED)
+                        .map(Failover::cause)
+                        .orElse(detail);
         builder.addFailoverStep("stopped on " + replicaId.server())
-                .addEvent(
-                        terminationEvent(
-                                builder,
-                                replicaId,
-                                detail,
-                                !shouldStayStopped && !isPlannedRestart,
-                                neverRan));
+                .addEvent(terminationEvent(builder, replicaId, reason, hasFailed, neverRan));
         // A server reports a problem first if the guest ignored the request and had to be killed.
         boolean obeyedRequest =
                 cause == Cause.STOPPED && !stopping.kill() && stopping.vm().problem().isEmpty();

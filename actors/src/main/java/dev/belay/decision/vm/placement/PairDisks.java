@@ -2,12 +2,14 @@ package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -75,17 +77,35 @@ public final class PairDisks {
                         || isUnreadable(state.vm(), state.secondary(), view));
     }
 
-    /** Returns a server whose disk hangs, if the guest's writes must wait for that disk. */
+    /**
+     * Returns a server whose disk hangs, if the guest's writes must wait for that disk. The last
+     * report of a server that no longer responds does not count.
+     */
     public static Optional<ServerName> hungDiskInUse(VmState.Present state, ClusterView view) {
         var vm = state.vm();
         var own =
                 ReplicaIds.current(state)
-                        .filter(_ -> vm.spec().usesVmStorage() && vm.diskLender().isEmpty());
+                        .filter(_ -> vm.diskLender().isEmpty())
+                        .filter(replica ->
+                                failedDisk(replica.server(), view)
+                                        .filter(disk -> holdsDiskOf(disk, vm.spec()))
+                                        .isPresent());
         var peer = state instanceof VmState.Lockstep s ? Optional.of(s.secondary()) : vm.mirror();
         return Stream.concat(own.stream(), peer.filter(_ -> vm.spec().isMirrored()).stream())
                 .filter(replica -> onlyHangs(vm, replica, view))
                 .map(ReplicaId::server)
+                .filter(name -> view.server(name).filter(ServerView::reachable).isPresent())
                 .findFirst();
+    }
+
+    /** A local disk may be on another drive than the server's VM storage. */
+    private static boolean holdsDiskOf(Component storage, VmSpec spec) {
+        return spec.disks().stream()
+                .anyMatch(disk ->
+                        disk.kind().isCreatedByBelay()
+                                || disk.path()
+                                        .filter(path -> path.startsWith(storage.name() + "/"))
+                                        .isPresent());
     }
 
     /** Returns whether an unreadable replica works again as soon as its disk responds. */
@@ -96,13 +116,16 @@ public final class PairDisks {
 
     /**
      * Returns why the target cannot get a new copy of the disks. A VM with one copy tries even an
-     * unreadable source, because it has nothing to lose.
+     * unreadable source, unless that hangs: the attempt would freeze the whole guest.
      */
     static Optional<PlacementRefusal> syncRefusal(
             Vm vm, ReplicaId source, ServerName target, ClusterView view) {
         var copies = vm.upToDateServers();
         return fault(vm, source, view)
-                .filter(_ -> copies.size() > 1 && !copies.contains(target))
+                .filter(_ -> !copies.contains(target))
+                .filter(_ ->
+                        copies.size() > 1
+                                || (vm.diskLender().isEmpty() && onlyHangs(vm, source, view)))
                 .filter(_ -> isUnreadable(vm, source, view))
                 .map(reason ->
                         new PlacementRefusal(

@@ -75,6 +75,30 @@ class UnusableSurvivorTest {
     }
 
     @Test
+    void killedVmReportsTheFaultAsItsFailure() {
+        var context = context(server(ALPHA_REPLICA, DEAD), server(BETA_REPLICA));
+        var stopping = stateAfter(LOCKSTEP, context, crash(BETA_REPLICA));
+        var killed = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.STOPPED, "on request");
+
+        var problem = ((Present) stateAfter(stopping, context, killed)).vm().problem();
+
+        assertThat(problem.orElseThrow().description()).contains("disk on server alpha has failed");
+    }
+
+    @Test
+    void onlyCopyIsSyncedFromADeadDiskButNotFromAHungOne() {
+        var alone =
+                CopySamples.afterEvents(
+                        LOCKSTEP,
+                        new VmEvent.SoloGranted(Samples.NOW, ALPHA_REPLICA, BETA_REPLICA, ""));
+        var dead = context(server(ALPHA_REPLICA, DEAD), server(BETA_REPLICA)).view();
+        var hung = context(server(ALPHA_REPLICA, HUNG), server(BETA_REPLICA)).view();
+
+        assertThat(PairDisks.syncRefusal(alone.vm(), ALPHA_REPLICA, BETA, dead)).isEmpty();
+        assertThat(PairDisks.syncRefusal(alone.vm(), ALPHA_REPLICA, BETA, hung)).isPresent();
+    }
+
+    @Test
     void vmRestartsOnTheSecondarysCopy() {
         var context = context(server(ALPHA_REPLICA, DEAD), server(BETA_REPLICA));
         var stopping = stateAfter(LOCKSTEP, context, crash(BETA_REPLICA));
@@ -191,14 +215,17 @@ class UnusableSurvivorTest {
         assertWins(survivor, waiting, context(server(survivor), silent), TICK);
     }
 
-    @ParameterizedTest
-    @MethodSource("members")
-    void stopShutsTheGuestDownOnTheDiskThatWorksAgain(ReplicaId repaired) {
-        for (var fault : List.of(DEAD, HUNG)) {
-            var context =
-                    context(server(repaired, DEAD.onProbation()), server(peerOf(repaired), fault));
+    @Test
+    void stopDoesNotLeaveTheOnlyCopyOnAFaultySecondary() {
+        var stop = new VmInput.Stop(false);
 
-            assertWins(repaired, LOCKSTEP, context, new VmInput.Stop(false));
+        for (var fault : List.of(DEAD.onProbation(), PairDisksTest.FULL_DISK)) {
+            var secondary = server(BETA_REPLICA, fault);
+            var hung = context(server(ALPHA_REPLICA, HUNG), secondary);
+
+            assertEndsWithBothCopies(
+                    LOCKSTEP, context(server(ALPHA_REPLICA, DEAD), secondary), stop);
+            assertThat(stateAfter(LOCKSTEP, hung, stop)).isInstanceOf(VmState.Lockstep.class);
         }
     }
 
