@@ -213,6 +213,25 @@ class DoubleDiskFaultTest {
         assertVmRestartsOnPeer(epoch);
     }
 
+    @Test
+    void guestOnAHungOnlyCopyKeepsAnsweringWhenItsMirrorsServerReturns() throws IOException {
+        cluster.lab().cutPower(peer);
+        assertThat(guest.appendLineToDisk("line")).as("a write without the mirror").isPresent();
+        disarmOnceIdle();
+        cluster.lab().injectFault(primary, ComponentFault.DISK_HANG);
+        cluster.awaitField(VM_NAME, "explanation", "waiting for the hung disk");
+
+        startPeerAndArm();
+
+        cluster.awaitField(VM_NAME, "explanation", "cannot be copied there");
+        assertThat(guest.bootId()).isEqualTo(bootId);
+        assertThat(cluster.tryBelay("status").output()).contains(VM_NAME + " is possibly down");
+        cluster.repair(primary);
+        cluster.awaitField(VM_NAME, "protection", "^PROTECTED$");
+        assertThat(guest.diskLineCount()).isEqualTo(2);
+        assertThat(guest.bootId()).isEqualTo(bootId);
+    }
+
     private void startPeerAndArm() throws IOException {
         cluster.lab().start(peer);
         cluster.lab().awaitReady(peer, ClusterDriver.TIMEOUT);
