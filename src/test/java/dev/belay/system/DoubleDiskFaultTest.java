@@ -217,7 +217,6 @@ class DoubleDiskFaultTest {
     void guestOnAHungOnlyCopyKeepsAnsweringWhenItsMirrorsServerReturns() throws IOException {
         cluster.lab().cutPower(peer);
         assertThat(guest.appendLineToDisk("line")).as("a write without the mirror").isPresent();
-        disarmOnceIdle();
         cluster.lab().injectFault(primary, ComponentFault.DISK_HANG);
         cluster.awaitField(VM_NAME, "explanation", "waiting for the hung disk");
 

@@ -19,7 +19,7 @@ public final class ServerExplanation {
 
     /**
      * Do not reword this text. It is stored in events, and earlier versions of Belay compare
-     * against it.
+     * against it. Only the text for a component on probation is unknown to them.
      */
     public static String unhealthyReason(Component component) {
         return "%s: %s".formatted(describeHealth(component), component.reason());

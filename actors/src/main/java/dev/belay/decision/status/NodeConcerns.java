@@ -236,7 +236,7 @@ final class NodeConcerns {
                         : switch (component.kind()) {
                             case DISK ->
                                     component.isHung()
-                                            ? "Check the disk and its controller. If it does not respond again, power off the server, and replace the disk."
+                                            ? "Check the disk and its controller, or replace the disk. VMs migrate away automatically where possible."
                                             : "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
                             case DRIVE, MEMORY ->
                                     "Replace the component. VMs migrate away automatically where possible.";

@@ -5,7 +5,6 @@ import dev.belay.decision.FencingProof;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
-import dev.belay.decision.vm.state.HealthRestarts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.VmName;
@@ -86,10 +85,10 @@ record PlannedWork(ObservedCluster cluster) {
         var wanted = Set.copyOf(names);
         return cluster.vms().stream()
                 .filter(state -> wanted.contains(state.name()))
-                .allMatch(PlannedWork::isMigrating);
+                .allMatch(this::isMigrating);
     }
 
-    private static boolean isMigrating(VmState.Present state) {
+    private boolean isMigrating(VmState.Present state) {
         var vm = state.vm();
         boolean isUnderWay =
                 vm.failover().filter(Failover::isPlanned).isPresent()
@@ -97,6 +96,6 @@ record PlannedWork(ObservedCluster cluster) {
                                 && sync.purpose() == PairPurpose.MIGRATION)
                         || (state instanceof VmState.Pairing pairing
                                 && pairing.purpose() == PairPurpose.MIGRATION);
-        return isUnderWay && !HealthRestarts.isFailing(vm);
+        return isUnderWay && !VmCondition.isGuestStalled(state, cluster.view());
     }
 }

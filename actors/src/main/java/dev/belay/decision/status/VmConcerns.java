@@ -63,7 +63,10 @@ final class VmConcerns {
         var firstState = vms.getFirst();
         var names = vms.stream().map(state -> state.name()).toList();
         var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
-        var hungDisk = PairDisks.hungDiskInUse(firstState, view);
+        var hungDisk =
+                PairDisks.hungDiskInUse(firstState, view)
+                        .filter(server ->
+                                !PairDisks.canContinueWithoutDisk(firstState, server, view));
         var urgency = hungDisk.isPresent() ? Urgency.NOW : urgency(firstState);
         return new Concern(
                 Concern.VM_ID_PREFIX + names.getFirst(),

@@ -58,19 +58,43 @@ class FaultyDiskStatusTest {
     }
 
     @Test
-    void vmThatWaitsForAHungDiskHasAnUrgentConcernOfItsOwn() {
-        var cluster = cluster(builder, HUNG_DISK);
-        var conditions =
-                cluster.vms().stream()
-                        .collect(toMap(Present::name, vm -> VmCondition.of(vm, cluster.view())));
+    void vmThatCannotLeaveAHungDiskHasAnUrgentConcernOfItsOwn() {
+        var stuck =
+                new ObservedClusterBuilder()
+                        .withVms(
+                                mirroredVm("web", ALPHA, GAMMA),
+                                lockstepVm("twin", GAMMA, ALPHA),
+                                runningWithLocalDisk("/srv/db.raw"))
+                        .withFencedServer(GAMMA);
 
-        assertThat(Concerns.of(cluster, conditions))
-                .filteredOn(concern -> concern.kind() == Concern.Kind.VM)
-                .hasSize(2)
+        assertThat(vmConcernsWithHungDisk(stuck))
+                .hasSize(3)
                 .allSatisfy(concern -> {
                     assertThat(concern.urgency()).isEqualTo(Concern.Urgency.NOW);
                     assertThat(concern.remedy()).startsWith("Check the disk on server alpha.");
                 });
+    }
+
+    @Test
+    void nobodyIsToldToPowerOffAGuestThatHasAWorkingCopy() {
+        builder.withVms(mirroredVm("db", BETA, ALPHA));
+
+        assertThat(vmConcernsWithHungDisk(builder))
+                .hasSize(3)
+                .allSatisfy(concern -> {
+                    assertThat(concern.urgency()).isNotEqualTo(Concern.Urgency.NOW);
+                    assertThat(concern.remedy()).doesNotContain("power off");
+                });
+    }
+
+    private static List<Concern> vmConcernsWithHungDisk(ObservedClusterBuilder builder) {
+        var cluster = cluster(builder, HUNG_DISK);
+        var conditions =
+                cluster.vms().stream()
+                        .collect(toMap(Present::name, vm -> VmCondition.of(vm, cluster.view())));
+        return Concerns.of(cluster, conditions).stream()
+                .filter(concern -> concern.kind() == Concern.Kind.VM)
+                .toList();
     }
 
     /** Such a VM needs no lease (safety rule 34). */

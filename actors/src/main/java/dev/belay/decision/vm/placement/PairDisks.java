@@ -98,6 +98,20 @@ public final class PairDisks {
                 .findFirst();
     }
 
+    /** Returns whether the guest has a working copy to use in place of that on this server. */
+    public static boolean canContinueWithoutDisk(
+            VmState.Present state, ServerName server, ClusterView view) {
+        return ReplicaIds.syncedPair(state)
+                .flatMap(pair ->
+                        pair.peer().server().equals(server)
+                                ? Optional.of(pair.primary())
+                                : Optional.of(pair.peer())
+                                        .filter(_ -> state.spec().hasOnlyMirroredDisks()))
+                .filter(other -> !isFaulty(state.vm(), other, view))
+                .filter(other -> ServerEligibility.canContinueWithoutPeer(view, other))
+                .isPresent();
+    }
+
     /** A local disk may be on another drive than the server's VM storage. */
     private static boolean holdsDiskOf(Component storage, VmSpec spec) {
         return spec.disks().stream()
