@@ -145,7 +145,7 @@
         </property>
       </activation>
       <properties>
-        <!-- Only the deep searches run long enough to repay the optimizing JIT compiler. -->
+        <!-- The deep searches run long enough to repay the optimizing JIT compiler. -->
         <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
       </properties>
     </profile>
@@ -156,6 +156,10 @@
           <name>belay.tags</name>
         </property>
       </activation>
+      <properties>
+        <!-- So do the topics, some of which hash whole disks. -->
+        <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
+      </properties>
       <build>
         <plugins>
           <!-- Lab nodes in tests use the same AOT cache as nodes that the launcher starts. -->

@@ -221,7 +221,9 @@ run_topic() { # <topic> <Maven's arguments…>
     start_analysis "${@:2}"
     finish_analysis_after run_unit_tests "${@:2}"
   else
-    run_and_keep_logs "$1" "${verify[@]}" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
+    local jit=()
+    [ "$1" != smoke ] || jit=(-Dbelay.test.jit=-XX:TieredStopAtLevel=1) # It is too short to repay more.
+    run_and_keep_logs "$1" "${verify[@]}" "${jit[@]}" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
   fi
 }
 
