@@ -8,6 +8,7 @@ import dev.belay.lab.Lab;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -117,11 +118,30 @@ class GuestHealthTest {
         lab.injectFault(server, ComponentFault.UPLINK_CARRIER);
         cluster.awaitField("tcp", "primary", cluster.otherServer(server));
         lab.repairAll();
+        awaitPassedProbe(guest);
 
         assertRestartsAfterHang("tcp", guest, "TCP port 7");
         assertThat(cluster.belay("events bystander"))
                 .contains("VmStarted")
                 .doesNotContain("the health check");
+    }
+
+    /**
+     * After a migration, only a check that has passed on the new server restarts the VM. The first
+     * probe has been judged once a second one connects.
+     */
+    private static void awaitPassedProbe(GuestClient guest) throws IOException {
+        var expected = new AtomicLong(acceptedConnections(guest) + 2);
+        // Each poll is a connection too.
+        await().pollInterval(Duration.ofSeconds(1))
+                .atMost(ClusterDriver.TIMEOUT)
+                .until(() -> acceptedConnections(guest) >= expected.incrementAndGet());
+    }
+
+    private static long acceptedConnections(GuestClient guest) throws IOException {
+        var counters = guest.runShell("grep ^Tcp: /proc/net/snmp").split(" ");
+        return Long.parseLong(
+                counters[counters.length / 2 + List.of(counters).indexOf("PassiveOpens")]);
     }
 
     @Test
