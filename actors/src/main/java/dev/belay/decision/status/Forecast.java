@@ -98,7 +98,7 @@ public record Forecast(
                         .formatted(
                                 server,
                                 effects.isEmpty() ? noEffect : String.join(", and ", effects)),
-                shortSummary(downVms, pausedVms, restartCount),
+                shortSummary(downVms, pausedVms, restartCount, mayHaveDownVms),
                 "%s This is only a prediction, based on the current cluster state."
                         .formatted(
                                 restartCount == 0
@@ -108,16 +108,20 @@ public record Forecast(
     }
 
     private static String shortSummary(
-            List<VmName> downVms, List<VmName> pausedVms, long restartCount) {
+            List<VmName> downVms,
+            List<VmName> pausedVms,
+            long restartCount,
+            boolean mayHaveDownVms) {
         if (!downVms.isEmpty()) {
             return Phrases.count(downVms.size(), "VM") + stayDown(downVms);
         }
         if (!pausedVms.isEmpty()) {
             return Phrases.count(pausedVms.size(), "VM") + pause(pausedVms);
         }
-        return restartCount == 0
-                ? NO_DOWNTIME
-                : Phrases.count(restartCount, "VM") + " would restart";
+        if (restartCount > 0) {
+            return Phrases.count(restartCount, "VM") + " would restart";
+        }
+        return mayHaveDownVms ? "no further downtime" : NO_DOWNTIME;
     }
 
     private static String stayDown(List<VmName> vms) {

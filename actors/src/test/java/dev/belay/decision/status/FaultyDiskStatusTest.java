@@ -119,6 +119,8 @@ class FaultyDiskStatusTest {
 
         assertThat(forecastOfBeta(elsewhere, HUNG_DISK).summary())
                 .isEqualTo("If beta fails now, no further VMs stay down");
+        assertThat(forecastOfBeta(elsewhere, HUNG_DISK).shortSummary())
+                .isEqualTo("no further downtime");
         assertThat(forecastOfBeta(elsewhere, List.of()).summary())
                 .isEqualTo("If beta fails now, all VMs keep running or recover");
     }
