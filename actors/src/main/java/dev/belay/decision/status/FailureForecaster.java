@@ -43,6 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -78,6 +79,16 @@ public final class FailureForecaster {
      * Forecasts the node's failure. The wall-clock time {@code now} does not affect any decision.
      */
     public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant now) {
+        return forecast(node, cluster, now, _ -> true);
+    }
+
+    /**
+     * Describes only the VMs that a user may see. Their outcomes still account for the memory that
+     * hidden VMs would use.
+     */
+    public static Forecast forecast(
+            ObservedNode node, ObservedCluster cluster, Instant now, Predicate<VmName> isVisible) {
+        var visibleVms = cluster.vms().stream().filter(vm -> isVisible.test(vm.name())).toList();
         var quorum = cluster.view().quorum();
         if (node.status().isLost()) {
             return Forecast.alreadyDown(node.name(), node.explanation());
@@ -87,13 +98,16 @@ public final class FailureForecaster {
             return Forecast.quorumLost(
                     node.name(),
                     quorumWarning.get(),
-                    pausedVmForecasts(node, cluster),
-                    cluster.vms().stream().anyMatch(vm -> runsWithoutQuorum(vm, node, cluster)));
+                    pausedVmForecasts(visibleVms, node, cluster),
+                    visibleVms.stream().anyMatch(vm -> runsWithoutQuorum(vm, node, cluster)));
         }
         return Forecast.of(
                 node.name(),
-                new FailureForecaster(node, cluster, now).forecastAffectedVms(),
-                cluster.vms().stream()
+                new FailureForecaster(node, cluster, now)
+                        .forecastAffectedVms().stream()
+                                .filter(forecast -> isVisible.test(forecast.vm()))
+                                .toList(),
+                visibleVms.stream()
                         .map(vm -> VmCondition.of(vm, cluster.view()))
                         .anyMatch(Set.of(VmCondition.DOWN, VmCondition.POSSIBLY_DOWN)::contains));
     }
@@ -117,8 +131,9 @@ public final class FailureForecaster {
                         .isEmpty();
     }
 
-    private static List<VmForecast> pausedVmForecasts(ObservedNode node, ObservedCluster cluster) {
-        return cluster.vms().stream()
+    private static List<VmForecast> pausedVmForecasts(
+            List<Present> vms, ObservedNode node, ObservedCluster cluster) {
+        return vms.stream()
                 .filter(vmState -> vmState.vm().shouldRun())
                 .filter(vmState -> !runsWithoutQuorum(vmState, node, cluster))
                 .map(vmState ->

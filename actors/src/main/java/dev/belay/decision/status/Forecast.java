@@ -6,8 +6,6 @@ import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.function.Predicate;
 
 /**
  * A prediction of what would happen if a node failed now.
@@ -30,22 +28,6 @@ public record Forecast(
 
     public Forecast {
         vmForecasts = List.copyOf(vmForecasts);
-    }
-
-    /**
-     * Returns a copy that lists only the VMs that the user may see. The outcomes are not
-     * recalculated, so they still account for the memory that hidden VMs would use. The summary is
-     * rebuilt, unless quorum would be lost.
-     */
-    public Forecast restrictedTo(Predicate<VmName> isVisible) {
-        var visible =
-                vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();
-        boolean summaryDependsOnVms =
-                !vmForecasts.isEmpty()
-                        && !Set.of(ALL_PAUSE, ALL_DOWN, NO_QUORUM).contains(shortSummary);
-        return summaryDependsOnVms
-                ? of(server, visible, summary.endsWith(NO_MORE_DOWN))
-                : new Forecast(server, summary, shortSummary, explanation, visible);
     }
 
     static Forecast alreadyDown(ServerName server, String explanation) {

@@ -25,6 +25,7 @@ import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CpuFlags;
 import java.util.ArrayList;
@@ -36,53 +37,71 @@ import java.util.Optional;
 
 /**
  * Builds the {@link Concern}s (entries in the operator's list of open problems) for VMs. Problems
- * that are caused by a server or by the cluster are left out. VMs with the same explanation share
- * one concern.
+ * that are caused by a server or by the cluster are left out. VMs in the same situation share one
+ * concern.
  */
 final class VmConcerns {
     private VmConcerns() {}
 
+    /** What must be equal for VMs to share a concern. */
+    private record Situation(
+            String explanation,
+            VmCondition condition,
+            Urgency urgency,
+            Optional<ServerName> hungDisk) {}
+
     static List<Concern> of(
             List<Present> vms, Map<VmName, VmCondition> conditions, ClusterView view) {
-        var vmsByExplanation = new LinkedHashMap<String, List<Present>>();
+        var vmsBySituation = new LinkedHashMap<Situation, List<Present>>();
         for (var state : vms) {
-            vmsByExplanation
-                    .computeIfAbsent(VmExplanation.of(state, view), _ -> new ArrayList<>())
+            vmsBySituation
+                    .computeIfAbsent(situation(state, conditions, view), _ -> new ArrayList<>())
                     .add(state);
         }
-        return vmsByExplanation.entrySet().stream()
+        return vmsBySituation.entrySet().stream()
                 .map(entry -> sharedConcern(entry.getKey(), entry.getValue(), conditions, view))
                 .toList();
     }
 
+    private static Situation situation(
+            Present state, Map<VmName, VmCondition> conditions, ClusterView view) {
+        var hungDisk =
+                PairDisks.hungDiskInUse(state, view)
+                        .filter(server -> !PairDisks.canContinueWithoutDisk(state, server, view));
+        return new Situation(
+                VmExplanation.of(state, view),
+                conditions.getOrDefault(state.name(), VmCondition.OFF),
+                hungDisk.isPresent() ? Urgency.NOW : urgency(state),
+                hungDisk);
+    }
+
     private static Concern sharedConcern(
-            String explanation,
+            Situation situation,
             List<Present> vms,
             Map<VmName, VmCondition> conditions,
             ClusterView view) {
         var firstState = vms.getFirst();
         var names = vms.stream().map(state -> state.name()).toList();
-        var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
-        var hungDisk =
-                PairDisks.hungDiskInUse(firstState, view)
-                        .filter(server ->
-                                !PairDisks.canContinueWithoutDisk(firstState, server, view));
-        var urgency = hungDisk.isPresent() ? Urgency.NOW : urgency(firstState);
         return new Concern(
                 Concern.VM_ID_PREFIX + names.getFirst(),
                 Kind.VM,
-                urgency,
+                situation.urgency(),
                 firstState.vm().problem().map(Vm.Problem::since),
                 "%s %s %s"
                         .formatted(
                                 Phrases.joinNames(names),
                                 Phrases.isOrAre(names),
-                                describe(condition)),
-                explanation,
-                hungDisk.map(
+                                describe(situation.condition())),
+                situation.explanation(),
+                situation
+                        .hungDisk()
+                        .map(
                                 "Check the disk on server %s. If it does not respond again, power off that server."
                                         ::formatted)
-                        .orElseGet(() -> urgency == Urgency.NONE ? "" : remedy(firstState, view)),
+                        .orElseGet(() ->
+                                situation.urgency() == Urgency.NONE
+                                        ? ""
+                                        : remedy(firstState, view)),
                 RootCause.vmNamesWithDownStatus(vms, conditions, true),
                 RootCause.vmNamesWithDownStatus(vms, conditions, false));
     }

@@ -14,7 +14,10 @@ import dev.belay.decision.Component;
 import dev.belay.decision.CopyCheck;
 import dev.belay.decision.CopySamples;
 import dev.belay.decision.CopyVerdict;
+import dev.belay.decision.Failover;
 import dev.belay.decision.Samples;
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState.Maintenance;
 import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.explanation.VmExplanation;
@@ -123,6 +126,124 @@ class FaultyDiskStatusTest {
                 .isEqualTo("no further downtime");
         assertThat(forecastOfBeta(elsewhere, List.of()).summary())
                 .isEqualTo("If beta fails now, all VMs keep running or recover");
+    }
+
+    @Test
+    void forecastDependsOnlyOnTheVmsThatTheUserSees() {
+        var mixed =
+                new ObservedClusterBuilder()
+                        .withVms(mirroredVm("web", ALPHA, GAMMA), mirroredVm("db", GAMMA, BETA));
+        var cluster = cluster(mixed, HUNG_DISK);
+
+        var ofHungVm =
+                FailureForecaster.forecast(
+                        mixed.node(BETA), cluster, NOW, new VmName("web")::equals);
+        var ofHealthyVm =
+                FailureForecaster.forecast(
+                        mixed.node(BETA), cluster, NOW, new VmName("db")::equals);
+
+        assertThat(ofHungVm.vmForecasts()).isEmpty();
+        assertThat(ofHungVm.summary()).endsWith("no further VMs stay down");
+        assertThat(ofHealthyVm.vmForecasts()).hasSize(1);
+        assertThat(ofHealthyVm.summary()).endsWith("all VMs keep running or recover");
+    }
+
+    @Test
+    void forecastWithoutQuorumSaysThatAnUnreachableOnlyCopyMayKeepRunning() {
+        var spec = Samples.spec(new VmName("db"), DiskKind.MIRRORED);
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withUpToDateDisksOn(ALPHA);
+        var twoVoters =
+                new ObservedClusterBuilder()
+                        .withVms(new VmState.Running(vm, Samples.ALPHA_REPLICA))
+                        .withFencedServer(ALPHA);
+
+        assertThat(twoVoters.forecastLossOf(BETA).vmForecasts())
+                .singleElement()
+                .extracting(VmForecast::explanation)
+                .asString()
+                .contains("only on alpha, which is not responding", "keeps running there");
+    }
+
+    @Test
+    void vmsWithTheSameExplanationKeepTheirOwnUrgency() {
+        var pinned = runningWithLocalDisk("/srv/db.raw").spec().disks().getFirst();
+        var web = mirroredVm("web", ALPHA, BETA);
+        var db = mirroredVm("db", ALPHA, BETA);
+        var shared = new DiskSpec("logs", DiskKind.SHARED, pinned.path(), "raw", 0);
+        var stuck =
+                CopySamples.afterEvents(
+                        db,
+                        new VmEvent.SpecChanged(
+                                NOW,
+                                db.spec()
+                                        .withDisks(List.of(db.spec().disks().getFirst(), shared))));
+        var both = new ObservedClusterBuilder().withVms(web, stuck);
+        var view = cluster(both, HUNG_DISK).view();
+        assertThat(VmExplanation.of(stuck, view)).isEqualTo(VmExplanation.of(web, view));
+
+        assertThat(vmConcernsWithHungDisk(both))
+                .extracting(Concern::id, concern -> concern.urgency() == Concern.Urgency.NOW)
+                .containsExactlyInAnyOrder(tuple("vm/db", true), tuple("vm/web", false));
+    }
+
+    @Test
+    void migrationIsNotPlannedWorkWhileItWaitsForAHungDisk() {
+        var vm = mirroredVm("web", ALPHA, BETA);
+        var migrating =
+                new ObservedClusterBuilder()
+                        .withVms(
+                                CopySamples.afterEvents(
+                                        vm,
+                                        new VmEvent.FailoverBegan(
+                                                NOW,
+                                                Failover.PLANNED,
+                                                "migration requested",
+                                                ReplicaIds.current(vm).orElseThrow(),
+                                                false)));
+        var concern = vmConcernsWithHungDisk(migrating).getFirst();
+        var asPlanned = concern.asPlanned(Concern.Urgency.NONE);
+
+        assertThat(concern).isNotEqualTo(asPlanned);
+        assertThat(new PlannedWork(cluster(migrating, List.of())).mark(concern))
+                .isEqualTo(asPlanned);
+    }
+
+    @Test
+    void summaryDoesNotClaimThatAHungVmIsDown() {
+        var waiting = new VmState.Waiting(mirroredVm("db", GAMMA, BETA).vm(), List.of());
+        var mixed = new ObservedClusterBuilder().withVms(mirroredVm("web", ALPHA, BETA), waiting);
+
+        assertThat(HealthSummary.of(cluster(mixed, HUNG_DISK)).summary())
+                .contains("are down or possibly down");
+    }
+
+    @Test
+    void onlyADiskThatRespondsMayNeedFreeSpace() {
+        assertThat(diskRemedy(HUNG_DISK)).startsWith("Check the disk and its controller");
+        assertThat(diskRemedy(DEAD_DISK)).startsWith("Free up space");
+    }
+
+    private String diskRemedy(List<Component> components) {
+        var report = new ServerEvent.ComponentsChanged(NOW, components);
+        var alpha =
+                new ObservedNode(
+                        ALPHA,
+                        true,
+                        ObservedNode.Status.UP,
+                        Samples.applyServerEvents(builder.node(ALPHA).state(), List.of(report)),
+                        "It is up.",
+                        List.of(),
+                        Optional.empty(),
+                        false,
+                        Optional.empty(),
+                        Optional.empty());
+        return NodeConcerns.findRootCauses(alpha, cluster(builder, components)).getFirst().remedy();
+    }
+
+    @Test
+    void diskOnProbationIsDescribedInThePast() {
+        assertThat(ServerExplanation.unhealthyReason(HUNG_DISK.getFirst().onProbation()))
+                .startsWith("the disk holding /srv was faulty");
     }
 
     @Test

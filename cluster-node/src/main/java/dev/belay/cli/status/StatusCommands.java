@@ -135,7 +135,7 @@ public final class StatusCommands {
          * In the API's JSON, "fates" lists the outcome for each VM, and "copyOn" is the server to
          * which a VM would then replicate.
          */
-        private static void printForecast(PrintWriter out, JsonNode forecast) {
+        static void printForecast(PrintWriter out, JsonNode forecast) {
             out.println(
                     forecast.path("sentence").asString("")
                             + ". "

@@ -122,12 +122,12 @@ final class OverviewResource implements Resource {
                                         "There is no server or witness named '%s' in the cluster."
                                                 .formatted(FieldReader.toDisplayText(nodeName)),
                                         "List nodes: belay server list, or GET /api/v1/servers."));
-        return respond(
-                cluster, forecastLossOf(node, cluster).restrictedTo(Caller.of(request)::canAccess));
+        return respond(cluster, forecastLossOf(node, cluster, Caller.of(request)::canAccess));
     }
 
-    private Forecast forecastLossOf(ObservedNode node, ObservedCluster cluster) {
-        return FailureForecaster.forecast(node, cluster, Instant.now());
+    private Forecast forecastLossOf(
+            ObservedNode node, ObservedCluster cluster, Predicate<VmName> canAccess) {
+        return FailureForecaster.forecast(node, cluster, Instant.now(), canAccess);
     }
 
     private static HttpResponse respond(ObservedCluster cluster, Object value) {
@@ -173,8 +173,7 @@ final class OverviewResource implements Resource {
                 .filter(candidate -> candidate.name().equals(node.name()) && candidate.isServer())
                 .filter(_ -> node.reachable() && cluster.isCurrent())
                 .findFirst()
-                .map(candidate ->
-                        forecastLossOf(candidate, cluster).restrictedTo(canAccess).shortSummary());
+                .map(candidate -> forecastLossOf(candidate, cluster, canAccess).shortSummary());
     }
 
     private NodeSummary nodeSummary(NodeInfo node, Optional<String> failureForecast) {
