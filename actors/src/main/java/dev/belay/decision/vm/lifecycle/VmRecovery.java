@@ -16,6 +16,7 @@ import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.GuestChecks;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState.BackingOff;
@@ -26,6 +27,7 @@ import dev.belay.model.ReplicaId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Decides what happens when a replica (a VM's process on one server) starts, fails or loses its
@@ -200,6 +202,11 @@ public final class VmRecovery {
     private static VmDecisionBuilder kill(
             VmDecisionBuilder builder, ReplicaId replicaId, String reason, boolean useOtherServer) {
         var context = builder.context();
+        if (builder.vm().failover().filter(active -> !active.cause().equals(reason)).isPresent()) {
+            // The report of a failover keeps its first cause.
+            builder.addEvent(
+                    new VmEvent.ProblemBegan(context.at(), replicaId, reason, Optional.empty()));
+        }
         return builder.addFailoverSteps(
                         List.of(new Step(context.at(), replicaId.server().value(), reason, -1)))
                 .addEvent(
@@ -234,7 +241,7 @@ public final class VmRecovery {
                 stopping.vm()
                         .failover()
                         .filter(_ -> hasFailed && cause == Cause.STOPPED)
-                        .map(Failover::cause)
+                        .map(failover -> latestFault(stopping.vm(), failover))
                         .orElse(detail);
         builder.addFailoverStep("stopped on " + replicaId.server())
                 .addEvent(terminationEvent(builder, replicaId, reason, hasFailed, neverRan));
@@ -256,6 +263,13 @@ public final class VmRecovery {
         return builder.vm().consecutiveFailures() <= 1
                 ? restartInPlaceIfPossible(builder, replicaId)
                 : backOff(builder, replicaId);
+    }
+
+    private static String latestFault(Vm vm, Failover failover) {
+        return vm.problem()
+                .filter(problem -> problem.since().isAfter(failover.startedAt()))
+                .map(Vm.Problem::description)
+                .orElse(failover.cause());
     }
 
     /**
