@@ -107,7 +107,7 @@ final class TraceFormat {
                             + replicaId.epoch()
                             + describeRole(role)
                             + (problem.isPresent() ? " in trouble" : "");
-            case ReplicaState.Stopping(var replicaId, _, _) ->
+            case ReplicaState.Stopping(var replicaId, _, _, _) ->
                     name + " " + replicaId.vm() + " " + replicaId.epoch();
             case ReplicaState.CleaningUp(var replicaId, _, _) ->
                     name + " " + replicaId.vm() + " " + replicaId.epoch();

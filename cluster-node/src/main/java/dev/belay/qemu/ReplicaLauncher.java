@@ -13,7 +13,6 @@ import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
-import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -165,7 +164,7 @@ final class ReplicaLauncher {
                                 + ".",
                         false);
             }
-            terminator.terminate(files, StopMode.KILL, tapDevices);
+            terminator.terminate(files, tapDevices);
         }
 
         var installation = installationSupplier.get();

@@ -47,11 +47,25 @@ final class ReplicaTerminator {
     Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
         // Hasten the shutdown before entering the work queue, because earlier work there may be
         // stuck waiting for the replicas' disks.
-        context.replicas().all().stream()
+        replicasUpTo(vm, maxEpoch).forEach(replica -> hastenShutdown(replica, mode));
+        var killNotices = new ArrayList<String>();
+        if (mode != StopMode.KILL) {
+            // The guest shuts down outside the queue, which a switch to one disk copy needs.
+            for (var replica :
+                    context.workQueue().runExclusively(vm, () -> replicasUpTo(vm, maxEpoch))) {
+                shutDownGuest(replica, mode).ifPresent(killNotices::add);
+                replica.killMainProcess();
+            }
+        }
+        context.workQueue().runVoidExclusively(vm, () -> terminateUpTo(vm, maxEpoch));
+        return killNotices.stream().findFirst();
+    }
+
+    private List<Replica> replicasUpTo(VmName vm, Epoch maxEpoch) {
+        return context.replicas().all().stream()
                 .filter(replica -> replica.replicaId().vm().equals(vm))
                 .filter(replica -> !replica.replicaId().epoch().isAfter(maxEpoch))
-                .forEach(replica -> hastenShutdown(replica, mode));
-        return context.workQueue().runExclusively(vm, () -> terminateUpTo(vm, maxEpoch, mode));
+                .toList();
     }
 
     /** Kills the replica or shortens a shutdown in progress, depending on the mode. */
@@ -64,40 +78,33 @@ final class ReplicaTerminator {
         }
     }
 
-    private Optional<String> terminateUpTo(VmName vm, Epoch maxEpoch, StopMode mode)
-            throws IOException {
-        var killNotices = new ArrayList<String>();
+    /** A secondary's guest is only a copy of the primary's, so it gets no shutdown request. */
+    private static Optional<String> shutDownGuest(Replica replica, StopMode mode) {
+        return replica.isRunning() && !(replica.status().pairRole() instanceof PairRole.Secondary)
+                ? replica.powerButton()
+                        .pressUntilPoweredOff(
+                                mode == StopMode.SERVER_SHUTDOWN
+                                        ? StopMode.SERVER_SHUTDOWN_TIMEOUT
+                                        : replica.shutdownTimeout())
+                : Optional.empty();
+    }
+
+    private void terminateUpTo(VmName vm, Epoch maxEpoch) throws IOException {
         for (var files : ReplicaFiles.listForVm(context.settings().runDir(), vm)) {
             if (!files.epoch().isAfter(maxEpoch)) {
-                terminate(files, mode, List.of()).ifPresent(killNotices::add);
+                terminate(files, List.of());
             }
         }
-        return killNotices.stream().findFirst();
     }
 
     /**
-     * Terminates one replica, cleans up after it and unregisters it.
+     * Kills one replica, cleans up after it and unregisters it.
      *
      * @param tapsToKeep the tap devices that the VM's next replica will reuse
-     * @return a message if the guest ignored the shutdown request and had to be killed
      */
-    Optional<String> terminate(ReplicaFiles files, StopMode mode, List<String> tapsToKeep)
-            throws IOException {
+    void terminate(ReplicaFiles files, List<String> tapsToKeep) throws IOException {
         var replica = context.replicas().find(files).orElse(null);
-        var killNotice = Optional.<String>empty();
         if (replica != null) {
-            // A secondary's guest is only a copy of the primary's guest, so it is killed without a
-            // shutdown request.
-            if (mode != StopMode.KILL
-                    && replica.isRunning()
-                    && !(replica.status().pairRole() instanceof PairRole.Secondary)) {
-                killNotice =
-                        replica.powerButton()
-                                .pressUntilPoweredOff(
-                                        mode == StopMode.SERVER_SHUTDOWN
-                                                ? StopMode.SERVER_SHUTDOWN_TIMEOUT
-                                                : replica.shutdownTimeout());
-            }
             replica.killMainProcess();
             // Wait even if the replica exited by itself, because its cleanup may still be running.
             if (!replica.awaitExit(EXIT_TIMEOUT)) {
@@ -118,7 +125,6 @@ final class ReplicaTerminator {
             pairs.onReplicaExited(replica.replicaId());
             context.replicas().remove(replica);
         }
-        return killNotice;
     }
 
     /**
@@ -143,8 +149,7 @@ final class ReplicaTerminator {
         for (var files : ReplicaFiles.listAll(context.settings().runDir())) {
             try {
                 context.workQueue()
-                        .runVoidExclusively(
-                                files.vm(), () -> terminate(files, StopMode.KILL, List.of()));
+                        .runVoidExclusively(files.vm(), () -> terminate(files, List.of()));
             } catch (IOException | RuntimeException e) {
                 failures.add(files.vm() + " " + files.epoch() + ": " + e.getMessage());
             }

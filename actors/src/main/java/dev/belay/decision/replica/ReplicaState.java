@@ -159,9 +159,15 @@ public record ReplicaState(
      * The hypervisor is stopping the replica.
      *
      * @param inProgress false if the stop failed, in which case the next command retries it
+     * @param pairedGuest the state of a guest that had a peer when it began to shut down
      */
-    public record Stopping(ReplicaId replicaId, boolean kill, boolean inProgress)
-            implements Phase {}
+    public record Stopping(
+            ReplicaId replicaId, boolean kill, boolean inProgress, Optional<Running> pairedGuest)
+            implements Phase {
+        public Stopping(ReplicaId replicaId, boolean kill, boolean inProgress) {
+            this(replicaId, kill, inProgress, Optional.empty());
+        }
+    }
 
     /**
      * A failed start may have left processes running. They are terminated before the failure is

@@ -55,6 +55,11 @@ public final class ReplicaStateMachine {
      */
     public static Transition<ReplicaState, ReplicaCommand> decide(
             ReplicaState state, ReplicaContext context, ReplicaInput input) {
+        return ReplicaShutdown.decide(state, input, current -> onInput(current, context, input));
+    }
+
+    private static Transition<ReplicaState, ReplicaCommand> onInput(
+            ReplicaState state, ReplicaContext context, ReplicaInput input) {
         return switch (input) {
             case ReplicaInput.CommandReceived(var command) -> onCommand(state, context, command);
             case ReplicaInput.Discovered discovered -> onDiscovered(state, discovered);
@@ -442,7 +447,7 @@ public final class ReplicaStateMachine {
                     advanceEpochFloor(
                             state,
                             replicaId,
-                            state.withPhase(new Stopping(replicaId, command.kill(), true)),
+                            state.withPhase(ReplicaShutdown.begin(state, command)),
                             new Terminate(replicaId, command.kill()));
         };
     }

@@ -161,12 +161,24 @@ final class ConversionPlanner {
     static boolean canSecondaryBecomeMirror(Lockstep state, ClusterView view) {
         var vm = state.vm();
         return vm.epoch().isAfter(state.secondary().epoch())
-                && vm.shouldRun()
+                && (vm.shouldRun() || needsMirrorForShutdown(state, view))
                 && !vm.isChangingHardware()
                 && (!view.isInMaintenance(state.secondary().server())
                         || PairDisks.mustKeepPeer(state, view))
                 && ServerEligibility.canContinueWithoutPeer(view, state.primary())
                 && ServerEligibility.canContinueWithoutPeer(view, state.secondary());
+    }
+
+    /**
+     * A disk may fail during a shutdown, or hang already without being detected. If a fault is
+     * known, the instance on the other disk shuts down alone.
+     */
+    private static boolean needsMirrorForShutdown(Lockstep state, ClusterView view) {
+        var vm = state.vm();
+        return !vm.deleting()
+                && vm.intent().revert().isEmpty()
+                && !PairDisks.mustKeepPeer(state, view)
+                && PairDisks.peerFault(state, view).isEmpty();
     }
 
     /**

@@ -192,10 +192,13 @@ public final class VmPendingActions {
                             new VmAction.GoSolo(s.winner(), s.loser()),
                             VmActions.checkRunning(s.vm(), s.winner()),
                             VmActions.checkIncarnation(s.winner()));
-            case Stopping s ->
-                    List.of(
-                            new VmAction.StopReplica(s.replicaId(), s.kill()),
-                            VmActions.checkIncarnation(s.replicaId()));
+            case Stopping s -> {
+                var actions = new ArrayList<VmAction>();
+                actions.add(new VmAction.StopReplica(s.replicaId(), s.kill()));
+                actions.add(VmActions.checkIncarnation(s.replicaId()));
+                actions.addAll(ShutdownFaults.pendingActions(s));
+                yield actions;
+            }
             case FailingOver s -> {
                 var actions = new ArrayList<VmAction>();
                 actions.add(VmActions.checkIncarnation(s.lostReplica()));

@@ -331,7 +331,11 @@ public final class VmStateMachine {
                                     reason,
                                     neverRan)
                             .build();
-            default -> VmRecovery.handleServerLoss(state, state.replicaId(), context, input);
+            default ->
+                    ShutdownFaults.decide(state, context, input)
+                            .orElseGet(() ->
+                                    VmRecovery.handleServerLoss(
+                                            state, state.replicaId(), context, input));
         };
     }
 
