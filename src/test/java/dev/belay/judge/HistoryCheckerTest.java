@@ -571,7 +571,9 @@ class HistoryCheckerTest {
                 .filteredOn(reason -> reason.contains("never hit"))
                 .containsExactly(
                         "copy-own-delete never hit a VM at level system",
-                        "copy-stopped-edit never hit a VM at level component");
+                        "copy-stopped-delete never hit a VM at level system",
+                        "copy-stopped-edit never hit a VM at level component",
+                        "copy-stopped-edit never hit a VM at level system");
     }
 
     @Test

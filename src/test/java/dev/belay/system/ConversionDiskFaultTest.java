@@ -10,11 +10,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Breaks the VM's own disk during a memory copy, which its mirror must cover like at any other
- * time.
- */
+/** Breaks a disk during a conversion, which the other copy must cover like at any other time. */
 @Tag("disks")
 class ConversionDiskFaultTest {
     @RegisterExtension
@@ -57,6 +55,33 @@ class ConversionDiskFaultTest {
         } finally {
             lab.healNetwork(server);
             cluster.repair(server);
+            cluster.deleteVm(name);
+        }
+    }
+
+    /** In lockstep, a hang takes seconds to detect, so the request arrives first. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void guestLeavesLockstepJustAfterADiskHangs(boolean isPrimarysDisk) throws IOException {
+        var cluster = new ClusterDriver(LAB.lab());
+        var name = "lowered";
+        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
+        cluster.awaitField(name, "state", "Lockstep");
+        var driver = new MirroredVmDriver(cluster, name, guest);
+        var primary = cluster.serverOf(name);
+        var faulty = isPrimarysDisk ? primary : cluster.otherServer(primary);
+        try {
+            driver.assertUninterrupted(() -> {
+                cluster.lab().injectFault(faulty, ComponentFault.DISK_HANG);
+                driver.postAction("/protect?level=component");
+                cluster.awaitField(name, "primary", cluster.otherServer(faulty));
+                assertThat(guest.bootId()).as("a reply while the disk hangs").isPresent();
+                cluster.awaitField(name, "state", "Running");
+                // A process that is stuck on the hung disk cannot end.
+                cluster.repair(faulty);
+            });
+        } finally {
+            cluster.repair(faulty);
             cluster.deleteVm(name);
         }
     }

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Takes a disk copy from a guest that has been asked to shut down, and is still writing. */
 @Tag("disks")
@@ -76,17 +77,22 @@ class ShutdownFaultTest {
         assertRunsWithLines(primary, 2);
     }
 
-    /** A hang takes seconds to detect, so the stop arrives first. */
-    @Test
-    void lockstepVmStopsJustAfterItsPrimarysDiskHangs() throws IOException {
+    /** In lockstep, a hang takes seconds to detect, so the stop arrives first. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void busyLockstepVmStopsJustAfterADiskHangs(boolean isPrimarysDisk) throws IOException {
         createVm("system");
+        guest.runShell(
+                "(while ps | grep '[g]uestd serve';"
+                        + " do date >/data/busy; sync; done) >/dev/null 2>&1 &");
 
-        cluster.lab().injectFault(primary, ComponentFault.DISK_HANG);
-        cluster.belay("vm stop " + VM_NAME);
+        cluster.lab().injectFault(isPrimarysDisk ? primary : peer, ComponentFault.DISK_HANG);
+        var stop = RawApi.call(cluster.lab(), "POST", "/api/v1/vms/" + VM_NAME + "/stop", "");
 
+        assertThat(stop.status()).isEqualTo(202);
         assertStoppedCleanly();
         cluster.belay("vm start " + VM_NAME);
-        assertRunsWithLines(peer, 1);
+        assertRunsWithLines(isPrimarysDisk ? peer : primary, 1);
     }
 
     @Test
@@ -131,7 +137,8 @@ class ShutdownFaultTest {
 
     private void assertStoppedCleanly() {
         cluster.awaitField(VM_NAME, "state", "Stopped");
-        assertThat(cluster.vm(VM_NAME).toString()).doesNotContain("killed after");
+        assertThat(cluster.vm(VM_NAME).path("explanation").asString())
+                .startsWith("Stopped as requested");
     }
 
     private void assertRunsWithLines(String server, int lineCount) {

@@ -322,19 +322,13 @@ final class LabCluster implements TargetCluster {
         return lab.get("/api/v1/cluster/version").orElseThrow().path("version").asInt();
     }
 
-    /**
-     * Damage needs a test guest with two up-to-date copies. A stopped VM of level SYSTEM has only
-     * one.
-     */
+    /** Damage needs a test guest with two up-to-date copies. */
     @Override
     public boolean appliesTo(FaultKind kind, String vm) {
         return kind.damage().isEmpty()
                 || VMS.stream()
                         .filter(candidate -> candidate.name().equals(vm))
-                        .filter(candidate -> candidate.disk() == TestVm.Disk.MIRRORED)
-                        .anyMatch(candidate ->
-                                kind.target() != FaultKind.Target.STOPPED_COPY
-                                        || !candidate.level().equals("SYSTEM"));
+                        .anyMatch(candidate -> candidate.disk() == TestVm.Disk.MIRRORED);
     }
 
     @Override

@@ -55,14 +55,8 @@ public final class CoverageMatrix {
         }
     }
 
-    /**
-     * Damage needs two up-to-date copies. A run's VMs at level RESTART have shared disks, and a
-     * stopped VM of level SYSTEM has only one such copy.
-     */
+    /** Damage needs two up-to-date copies. A run's VMs at level RESTART have shared disks. */
     private static List<String> reachableLevels(RecordedFault fault) {
-        if (fault.isStoppedCopyDamage()) {
-            return List.of("COMPONENT");
-        }
         return fault.isCopyDamage() ? List.of("COMPONENT", "SYSTEM") : ALL_LEVELS;
     }
 

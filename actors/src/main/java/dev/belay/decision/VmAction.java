@@ -244,6 +244,11 @@ public sealed interface VmAction {
     }
 
     /**
+     * Makes a test write on the replica's server. Only {@link VmInput.DiskResponded} is a reply.
+     */
+    record ProbeDisk(ReplicaId replicaId) implements ReplicaCommand {}
+
+    /**
      * Gives the guest the devices of {@code spec} beyond {@code before}. The replica must have no
      * peer. Each attempt has one result, {@link VmInput.DevicesPlugged}, however often it is sent.
      */

@@ -230,6 +230,9 @@ public sealed interface VmInput {
     record DevicesPlugged(ReplicaId replicaId, long attempt, DeviceCounts present, String failure)
             implements VmInput {}
 
+    /** The test write of {@link VmAction.ProbeDisk} has succeeded. */
+    record DiskResponded(ReplicaId replicaId) implements VmInput {}
+
     /** The guest's kernel panicked; the replica is paused. */
     record GuestPanicked(@WireName("right") ReplicaId replicaId) implements VmInput {}
 

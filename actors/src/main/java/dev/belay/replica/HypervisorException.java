@@ -2,7 +2,7 @@ package dev.belay.replica;
 
 /** Thrown when a hypervisor operation fails. The message is written for the operator. */
 public sealed class HypervisorException extends RuntimeException
-        permits BusyGuestException, PeerSilentException {
+        permits BusyGuestException, UnreportedFailureException {
     private final boolean retryableElsewhere;
     private final boolean neverRan;
     private final boolean rolledBack;

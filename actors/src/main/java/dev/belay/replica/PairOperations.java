@@ -126,6 +126,9 @@ public interface PairOperations {
      */
     boolean onPeerSilent(ReplicaId replica);
 
+    /** Makes a test write to the VM storage in the background, and calls back if it succeeds. */
+    void probeDisk(Runnable onSuccess);
+
     /** Records that the VM's coordinator has polled this replica. This method is thread-safe. */
     void onCoordinatorContact(ReplicaId replica);
 

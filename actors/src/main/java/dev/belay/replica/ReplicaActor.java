@@ -204,6 +204,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                             .thenRun(() ->
                                     sendToVmEntity.accept(
                                             new VmInput.DisksGrown(replicaId, disks)));
+            case ReplicaCommand.ProbeDisk(var replicaId) ->
+                    pairOperations.probeDisk(
+                            () -> sendToVmEntity.accept(new VmInput.DiskResponded(replicaId)));
             case ReplicaCommand.PlugDevices(var request) ->
                     replicas.plugDevices(request).thenAccept(sendToVmEntity);
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) ->
@@ -294,7 +297,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             VmAction.ConversionCommand step, CompletionStage<VmInput.ConversionReport> work) {
         var reportedWork =
                 work.exceptionallyCompose(failure ->
-                        unwrap(failure) instanceof PeerSilentException
+                        unwrap(failure) instanceof UnreportedFailureException
                                 ? new CompletableFuture<>()
                                 : CompletableFuture.failedFuture(failure));
         getContext()

@@ -101,6 +101,11 @@ final class FakePairOperations implements PairOperations {
     }
 
     @Override
+    public void probeDisk(Runnable onSuccess) {
+        onSuccess.run();
+    }
+
+    @Override
     public void keepAliveForNodeRestart(Incarnation incarnation, Duration extension) {}
 
     @Override

@@ -24,7 +24,9 @@ class ReplicaActorTest {
             boolean wasSilent, @TempDir Path directory) {
         var pairs = new FakePairOperations();
         pairs.conversionFailure =
-                wasSilent ? new PeerSilentException() : new HypervisorException("broken", true);
+                wasSilent
+                        ? new UnreportedFailureException("silent")
+                        : new HypervisorException("broken", true);
         var unusedReplicas =
                 (Replicas)
                         Proxy.newProxyInstance(

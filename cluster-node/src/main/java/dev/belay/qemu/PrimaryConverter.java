@@ -24,7 +24,7 @@ import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
-import dev.belay.replica.PeerSilentException;
+import dev.belay.replica.UnreportedFailureException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -51,8 +51,9 @@ record PrimaryConverter(
         member.awaitEndOfPause(sync::throwIfAborted);
         member.awaitQemuConnection();
         if (command.address().isMirror() && !command.copiesToNewMirror()) {
+            member.beginLeavingLockstep();
             var timer = new LapTimer();
-            restoreMirror(member, command.peer(), command.address());
+            restoreMirror(member, command.peer(), command.address(), sync::throwIfAborted);
             timer.lap("resumed the guest with a plain mirror");
             return timer.timings();
         }
@@ -142,13 +143,15 @@ record PrimaryConverter(
             return;
         }
         try {
-            restoreMirror(member, member.state().peer(), member.state().secondaryAddress());
+            restoreMirror(
+                    member, member.state().peer(), member.state().secondaryAddress(), () -> {});
         } catch (IOException | RuntimeException e) {
             log.warn("{} could not undo its conversion yet", member.replica().replicaId(), e);
         }
     }
 
-    private void restoreMirror(PairMember previous, ReplicaId mirror, PairAddress address)
+    private void restoreMirror(
+            PairMember previous, ReplicaId mirror, PairAddress address, Runnable throwIfAborted)
             throws IOException {
         var replica = previous.replica();
         var state = previous.state();
@@ -168,23 +171,26 @@ record PrimaryConverter(
         } else if (hasJustArrived(state)) {
             resumeArrivedGuest(previous, address);
         } else {
-            undoConversion(previous, plainState);
+            undoConversion(previous, plainState, throwIfAborted);
         }
         // Only now, so that the guest's pause does not include it.
-        if (!previous.hasDisconnectedLocalDisks()) {
+        if (!previous.hasDisconnectedLocalDisks()
+                && !pairs.require(replica.replicaId()).hasDisconnectedLocalDisks()) {
             new LocalRoute(settings, replica, previous.qmp(), mirror.epoch()).useRingIfPossible();
         }
     }
 
-    private void undoConversion(PairMember previous, PairState plainState) throws IOException {
-        new MirrorRestoration(settings, previous).bypassSecondary(plainState.secondaryAddress());
+    private void undoConversion(PairMember previous, PairState plainState, Runnable throwIfAborted)
+            throws IOException {
+        new MirrorRestoration(settings, previous)
+                .bypassSecondary(plainState.secondaryAddress(), throwIfAborted);
         var member =
                 previous.state().isLockstep()
                         ? pairs.replace(
                                 previous, plainState.withConversion(previous.state().conversion()))
                         : previous;
         if (member.peerLossHandler().wasPeerSilent()) {
-            throw new PeerSilentException();
+            throw new UnreportedFailureException("the servers lost contact");
         }
         if (!member.peerLossHandler().isPeerHealthy()) {
             throw new HypervisorException("the servers lost contact", true);

@@ -9,8 +9,10 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Await;
 import dev.belay.qemu.lockstep.LockstepRepairs;
 import dev.belay.qemu.pair.PairMember;
+import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.ChangeTracker;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
@@ -19,6 +21,7 @@ import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairOperations;
 import dev.belay.replica.PairRole;
+import dev.belay.replica.UnreportedFailureException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -37,6 +40,10 @@ import org.slf4j.LoggerFactory;
  */
 final class QemuPairOperations implements PairOperations {
     private static final Logger log = LoggerFactory.getLogger(QemuPairOperations.class);
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
+
+    /** Longer than it takes for a disk to count as hung. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
 
     private final HypervisorContext context;
     private final QemuProber prober;
@@ -225,18 +232,17 @@ final class QemuPairOperations implements PairOperations {
         submit(
                 sync,
                 () -> {
-                    var replica = context.replicas().requireRunning(command.replicaId());
-                    var address = command.address();
-                    requireTransferable(replica, command.peer(), address);
-                    new ReplicaAccess(context.settings(), replica).allowPeer(address);
-                    try (var ticket =
-                            SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
-                        return syncManager.withContext(
-                                sync,
-                                address,
-                                ticket,
-                                progressListener,
-                                syncContext -> primaryConverter.run(command, sync, syncContext));
+                    try {
+                        return runConversion(command, sync, progressListener);
+                    } catch (IOException | RuntimeException e) {
+                        // A failure to restore the mirror would outdate it, in favor of a dead
+                        // guest.
+                        if (command.address().isMirror()
+                                && !command.copiesToNewMirror()
+                                && hasExited(command.replicaId(), e)) {
+                            throw new UnreportedFailureException("QEMU has exited");
+                        }
+                        throw e;
                     }
                 });
         return sync.result()
@@ -246,6 +252,36 @@ final class QemuPairOperations implements PairOperations {
                                 command.replicaId(),
                                 command.conversion(),
                                 timings));
+    }
+
+    private List<Timing> runConversion(
+            VmAction.StartConversion command,
+            PairSyncManager.Sync sync,
+            BiConsumer<SyncStage, Integer> progressListener)
+            throws IOException {
+        var replica = context.replicas().requireRunning(command.replicaId());
+        var address = command.address();
+        requireTransferable(replica, command.peer(), address);
+        new ReplicaAccess(context.settings(), replica).allowPeer(address);
+        try (var ticket = SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
+            return syncManager.withContext(
+                    sync,
+                    address,
+                    ticket,
+                    progressListener,
+                    syncContext -> primaryConverter.run(command, sync, syncContext));
+        }
+    }
+
+    /** QEMU's connection closes shortly before its exit is noticed. */
+    private boolean hasExited(ReplicaId replicaId, Exception failure) {
+        boolean isDisconnected =
+                failure instanceof QmpException qmp
+                        && (qmp.kind() == QmpException.Kind.LOST
+                                || qmp.kind() == QmpException.Kind.NOT_SENT);
+        return Await.until(
+                isDisconnected ? EXIT_TIMEOUT : Duration.ZERO,
+                () -> context.replicas().find(replicaId).filter(Replica::isRunning).isEmpty());
     }
 
     private void requireTransferable(Replica replica, ReplicaId secondary, PairAddress address)
@@ -306,6 +342,7 @@ final class QemuPairOperations implements PairOperations {
     public CompletionStage<List<Timing>> goSolo(ReplicaId winner, ReplicaId loser) {
         syncManager.abort(loser);
         syncManager.abortConversion(winner);
+        pairs.find(winner).ifPresent(member -> member.interruptConversionWith(loser));
         return context.workQueue()
                 .submit(
                         "switch to standalone operation for " + winner,
@@ -329,6 +366,17 @@ final class QemuPairOperations implements PairOperations {
                             context.replicas().requireRunning(primary);
                             pairs.borrowDisks(primary, mirror);
                         });
+    }
+
+    @Override
+    public void probeDisk(Runnable onSuccess) {
+        Thread.ofVirtual()
+                .name("probe-disk")
+                .start(() -> {
+                    if (context.diskCopies().canWrite(PROBE_TIMEOUT)) {
+                        onSuccess.run();
+                    }
+                });
     }
 
     @Override

@@ -88,6 +88,11 @@ final class UnsupportedReplication implements PairOperations {
     public void onVouchedByPeer(ReplicaId replica, ReplicaId peer, long deadline) {}
 
     @Override
+    public void probeDisk(Runnable onSuccess) {
+        onSuccess.run();
+    }
+
+    @Override
     public void keepAliveForNodeRestart(Incarnation incarnation, Duration extension) {}
 
     @Override

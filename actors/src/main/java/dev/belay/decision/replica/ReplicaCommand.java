@@ -86,6 +86,9 @@ public sealed interface ReplicaCommand {
         }
     }
 
+    /** Makes a test write. The entity receives {@code DiskResponded} if that succeeds. */
+    record ProbeDisk(ReplicaId replicaId) implements ReplicaCommand {}
+
     /** Adds devices. The entity then receives {@code DevicesPlugged}. */
     record PlugDevices(VmAction.PlugDevices request) implements ReplicaCommand {}
 

@@ -2,8 +2,10 @@ package dev.belay.decision.replica;
 
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaCommand.NotifyEntity;
 import dev.belay.decision.replica.ReplicaState.Alone;
+import dev.belay.decision.replica.ReplicaState.GoingSolo;
 import dev.belay.decision.replica.ReplicaState.Running;
 import dev.belay.decision.replica.ReplicaState.Secondary;
 import dev.belay.decision.replica.ReplicaState.Stopping;
@@ -44,7 +46,7 @@ final class ReplicaShutdown {
         if (input instanceof ReplicaInput.CommandReceived(VmAction.CheckRunning _)) {
             return new Transition<>(
                     state,
-                    guest.problem().<ReplicaCommand>map(NotifyEntity::new).stream().toList());
+                    pendingReport(guest).<ReplicaCommand>map(NotifyEntity::new).stream().toList());
         }
         if (!concernsDiskCopies(input)) {
             return handler.apply(state);
@@ -59,6 +61,15 @@ final class ReplicaShutdown {
                                                 next.replicaId(), false, true, Optional.of(next))),
                         transition.commands())
                 : transition;
+    }
+
+    /** The entity repeats the command to continue alone only in reply to a report. */
+    private static Optional<VmInput> pendingReport(Running guest) {
+        return guest.role() instanceof GoingSolo solo && !solo.inProgress()
+                ? Optional.of(
+                        new VmInput.PeerLost(
+                                guest.replicaId(), solo.loser(), "the guest has not left it yet"))
+                : guest.problem();
     }
 
     private static boolean concernsDiskCopies(ReplicaInput input) {

@@ -66,6 +66,21 @@ class ReplicaShutdownTest {
     }
 
     @Test
+    void failedAttemptToLeaveTheMirrorIsReported() {
+        receive(new VmAction.StopReplica(ALPHA_REPLICA, false));
+        receive(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+        assertThat(receive(QUERY)).isEmpty();
+
+        apply(new ReplicaInput.GoSoloFailed(ALPHA_REPLICA, BETA_REPLICA, "no lease"));
+
+        assertThat(receive(QUERY))
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        NotifyEntity.class,
+                        sent -> assertThat(sent.report()).isInstanceOf(VmInput.PeerLost.class));
+    }
+
+    @Test
     void guestSwitchesDisksUntilItIsKilled() {
         var borrow = new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
         receive(new VmAction.StopReplica(ALPHA_REPLICA, false));

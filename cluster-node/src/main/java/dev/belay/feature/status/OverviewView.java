@@ -94,7 +94,7 @@ public record OverviewView(
                             .map(ReplicaId::server),
                     ReplicaIds.secondary(state).map(ReplicaId::server),
                     state instanceof VmState.Lockstep,
-                    state instanceof Syncing syncing
+                    state instanceof Syncing syncing && !syncing.precedesShutdown()
                             ? Optional.of(syncing.percent())
                             : Optional.empty(),
                     spec.tags(),

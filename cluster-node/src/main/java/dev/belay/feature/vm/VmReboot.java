@@ -33,7 +33,7 @@ record VmReboot(
      * timeout, sends the request anyway and reports the reboot as canceled.
      */
     private VmState awaitStoppingThenStart(VmState state) {
-        for (int poll = 0; poll < MAX_POLLS && !isGuestStoppingOrDown(state); poll++) {
+        for (int poll = 0; poll < maxPolls(state) && !isGuestStoppingOrDown(state); poll++) {
             HandlerGroup.callBlocking(() -> Await.sleepMillis(POLL_INTERVAL_MILLIS));
             try {
                 state = currentState.get();
@@ -56,6 +56,16 @@ record VmReboot(
                 "VM '%s' did not start shutting down in time, so the reboot was canceled."
                         .formatted(vm),
                 "For details: belay vm show " + vm);
+    }
+
+    /**
+     * Leaving lockstep waits for a test write and a checkpoint, whereas a job can take hours. The
+     * HTTP request times out after 30 s.
+     */
+    private static int maxPolls(VmState state) {
+        return state instanceof VmState.Present present && present.vm().jobs().isEmpty()
+                ? 2 * MAX_POLLS
+                : MAX_POLLS;
     }
 
     private static boolean isGuestStoppingOrDown(VmState state) {

@@ -269,7 +269,7 @@ public record VmView(
     }
 
     private static Optional<Progress> progress(Present state, ClusterView cluster) {
-        return state instanceof Syncing syncing
+        return state instanceof Syncing syncing && !syncing.precedesShutdown()
                 ? Optional.of(
                         new Progress(
                                 syncing.stage(),

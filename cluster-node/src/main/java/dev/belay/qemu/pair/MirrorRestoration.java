@@ -16,9 +16,9 @@ public record MirrorRestoration(QemuSettings settings, PairMember member) {
     private static final Duration CHECKPOINT_TIMEOUT = Duration.ofMinutes(2);
 
     /** Lets the guest's writes go straight to the mirror's storage daemon. */
-    public void bypassSecondary(PairAddress mirror) throws IOException {
+    public void bypassSecondary(PairAddress mirror, Runnable throwIfAborted) throws IOException {
         var qmp = member.qmp().withTimeout(CHECKPOINT_TIMEOUT);
-        disks(qmp).switchToStorageDaemon(mirror);
+        disks(qmp).switchToStorageDaemon(mirror, throwIfAborted);
         // In lockstep, QEMU reports a write as successful even if the secondary has missed it. Only
         // the relay has kept the guest from confirming it.
         if (member.state().isLockstep()) {

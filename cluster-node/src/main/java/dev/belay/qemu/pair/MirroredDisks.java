@@ -88,9 +88,11 @@ record MirroredDisks(QemuSettings settings, Manifest manifest, PairQmp qmp, Epoc
     }
 
     /** Undoes a switch to the secondary, however far it has come. The guest may be running. */
-    void switchToStorageDaemon(PairAddress mirror) {
+    void switchToStorageDaemon(PairAddress mirror, Runnable throwIfAborted) {
         var nodes = qmp.blockNodes();
         for (int diskIndex : diskIndexes()) {
+            // A new connection to a mirror that was given up meanwhile could hang too.
+            throwIfAborted.run();
             var switchSlot = slotOf(nodes, diskIndex, switchName(diskIndex));
             if (slotOf(nodes, diskIndex, directName(diskIndex)).isPresent()) {
                 qmp.runAll(switchSlot.stream().map(slot -> changeQuorum(diskIndex, "child", slot)));

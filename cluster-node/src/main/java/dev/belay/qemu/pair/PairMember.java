@@ -4,6 +4,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.Threads;
@@ -83,6 +84,7 @@ public final class PairMember {
     private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
     private volatile PairState state;
     private volatile boolean hasDisconnectedLocalDisks;
+    private volatile boolean isLeavingLockstep;
     private volatile boolean hasBegunBorrowing;
     private volatile boolean diskStalled;
     private volatile boolean hasGuestWriteFailed;
@@ -371,6 +373,11 @@ public final class PairMember {
         setState(state.withConversion(conversion));
     }
 
+    /** Records that a lockstep primary has begun to restore a plain mirror. */
+    public void beginLeavingLockstep() {
+        isLeavingLockstep = state.stage() == PairState.Stage.LOCKSTEP_PRIMARY;
+    }
+
     void onGuestWriteFailedInConversion() {
         hasGuestWriteFailed = true;
     }
@@ -513,12 +520,21 @@ public final class PairMember {
                                 "its disk did not respond for %d ms"
                                         .formatted(silence.toMillis())));
                 if (state.isConverting() && peerLossHandler.isPeerHealthy() && canBorrowDisks()) {
-                    Thread.ofVirtual()
-                            .name("disconnect-" + replica.replicaId().vm())
-                            .start(this::failHungWrites);
+                    failHungWrites();
                 }
             }
         });
+    }
+
+    /**
+     * Ends a conversion's wait for a peer that the cluster has outdated, because going solo cannot
+     * begin before that. This method does not block.
+     */
+    public void interruptConversionWith(ReplicaId loser) {
+        if ((state.isConverting() || isLeavingLockstep) && state.peer().equals(loser)) {
+            var detacher = new PrimaryDetacher(replica, qmp(), state);
+            disconnectInBackground("its outdated peer", detacher::disconnectPeer);
+        }
     }
 
     public boolean hasDisconnectedLocalDisks() {
@@ -535,14 +551,24 @@ public final class PairMember {
      */
     private void failHungWrites() {
         hasDisconnectedLocalDisks = true;
-        try {
-            new DiskBorrowing(this).disconnectLocalDisks();
-        } catch (HypervisorException | QmpException e) {
-            log.warn(
-                    "{} could not disconnect its hung disks: {}",
-                    replica.replicaId(),
-                    e.toString());
-        }
+        disconnectInBackground(
+                "its hung disks", () -> new DiskBorrowing(this).disconnectLocalDisks());
+    }
+
+    private void disconnectInBackground(String what, Runnable disconnect) {
+        Thread.ofVirtual()
+                .name("disconnect-" + replica.replicaId().vm())
+                .start(() -> {
+                    try {
+                        disconnect.run();
+                    } catch (HypervisorException | QmpException e) {
+                        log.warn(
+                                "{} could not disconnect {}: {}",
+                                replica.replicaId(),
+                                what,
+                                e.toString());
+                    }
+                });
     }
 
     /**

@@ -129,6 +129,11 @@ public final class PrimaryDetacher {
         removeQuorumNodes(mirrorEpoch);
     }
 
+    /** Makes every request to the peer fail. This works even while QEMU waits for one. */
+    void disconnectPeer() {
+        qmp.yank(this::isPeerConnection);
+    }
+
     /** Returns QEMU's final migration status. */
     private String stopTransfers(Predicate<String> keepsNode) {
         // Close the connections to the peer first, because QEMU's main loop may block on a hung

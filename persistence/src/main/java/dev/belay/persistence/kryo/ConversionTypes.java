@@ -37,6 +37,8 @@ final class ConversionTypes {
                 since(5));
         registry.persisted(
                 1214, "vm.LockstepAbandoned/1", VmEvent.LockstepAbandoned.class, since(5));
+        registry.nested(1215, VmAction.ProbeDisk.class, since(5));
+        registry.nested(1216, VmInput.DiskResponded.class, since(5));
         registry.derive(VmInput.SyncFailed.class, "kind", _ -> RefusalReason.Kind.OTHER);
     }
 }

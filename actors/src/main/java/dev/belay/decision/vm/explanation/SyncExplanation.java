@@ -22,9 +22,11 @@ public final class SyncExplanation {
             return "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %s"
                     .formatted(source, target, describeProgress(state, view));
         }
-        if (state.keepsMirror()
-                && !state.isAt(MirrorStep.COPY)
-                && state.stepPurpose() == PairPurpose.MIRROR) {
+        if (state.precedesShutdown()) {
+            return "About to shut down on server %s. Server %s keeps its disk copy."
+                    .formatted(source, target);
+        }
+        if (state.restoresMirror()) {
             return "Running on server %s. Server %s has its disks, and is confirming its role as the mirror."
                     .formatted(source, target);
         }

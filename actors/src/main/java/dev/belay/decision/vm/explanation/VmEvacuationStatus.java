@@ -105,6 +105,8 @@ public record VmEvacuationStatus(
             case Running s
                     when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
                     Optional.of(statusOfMirror(s, server, view));
+            case Syncing s when s.precedesShutdown() && isOn(s.primary(), server) ->
+                    Optional.of(inProgress(vmName, "shutting down"));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.replicaId(), server)

@@ -64,7 +64,7 @@ public final class VmExplanation {
 
     /**
      * Returns the state's name for the API and the CLI. Both show the state {@code Syncing} as
-     * "Raising".
+     * "Raising", unless the VM only leaves its pair in order to stop.
      */
     public static String stateName(VmState state) {
         return switch (state) {
@@ -73,7 +73,7 @@ public final class VmExplanation {
             case Waiting _ -> "Waiting";
             case Placing _, Starting _ -> "Starting";
             case Running _, Pairing _ -> "Running";
-            case Syncing _ -> "Raising";
+            case Syncing s -> s.precedesShutdown() ? "GoingSolo" : "Raising";
             case Lockstep _ -> "Lockstep";
             case GoingSolo _ -> "GoingSolo";
             case Stopping _ -> "Stopping";
@@ -109,6 +109,7 @@ public final class VmExplanation {
                             ? Protection.DEGRADED
                             : Protection.PROTECTED;
             case Pairing _, GoingSolo _ -> Protection.DEGRADED;
+            case Syncing s when s.precedesShutdown() -> Protection.DEGRADED;
             case Syncing s ->
                     isMigratingWithMirror(s) && canFailOver(s, s.primary(), view)
                             ? Protection.PROTECTED
@@ -354,6 +355,8 @@ public final class VmExplanation {
                                                             .map(reason ->
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
+            case Lockstep s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
+                    "About to shut down on server %s.".formatted(s.primary().server());
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
                     (PairDisks.hasUnreadableMember(s, view)
                                     ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"

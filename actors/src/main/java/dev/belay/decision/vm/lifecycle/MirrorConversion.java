@@ -85,20 +85,13 @@ final class MirrorConversion {
             state.outgoingMirror()
                     .ifPresent(mirror -> actions.add(VmActions.checkIncarnation(mirror)));
         }
-        if (isRestoring(state)) {
+        if (state.restoresMirror()) {
             actions.add(
                     new VmAction.ScheduleSyncTimeout(
                             RESTORE_TIMEOUT.plus(VmPairing.timeoutForCheckpoint(state.spec())),
                             state.vm().epoch()));
         }
         return actions;
-    }
-
-    /** Returns whether the pair is becoming a plain mirror, which nothing interrupts. */
-    private static boolean isRestoring(Syncing state) {
-        return state.keepsMirror()
-                && !state.isAt(MirrorStep.COPY)
-                && state.stepPurpose() == PairPurpose.MIRROR;
     }
 
     static Decision<VmEvent, VmAction> whenConverting(
@@ -148,7 +141,7 @@ final class MirrorConversion {
                     abort(builder, state, RefusalReason.other(reason)).build();
             case VmInput.ReplicaHung(var replicaId, var reason) when replicaId.equals(primary) ->
                     abort(builder, state, RefusalReason.other(reason)).build();
-            case VmInput.Tick _ when isRestoring(state) ->
+            case VmInput.Tick _ when state.restoresMirror() ->
                     (ServerEligibility.canContinueWithoutPeer(context.view(), mirror)
                                     ? builder
                                     : dropMirrorIfSafe(
@@ -173,7 +166,7 @@ final class MirrorConversion {
                             new VmAction.StartConversion(primary, secondary, conversion, address));
             case VmInput.ConversionCompleted(var conversion) -> {
                 builder.addAction(new VmAction.ConfirmConversion(secondary, primary, conversion));
-                yield isRestoring(state)
+                yield state.restoresMirror()
                         ? builder
                         : builder.addAction(
                                 new VmAction.ScheduleSyncTimeout(
@@ -186,7 +179,7 @@ final class MirrorConversion {
             // A secondary refuses to become a mirror once it has prepared a takeover. The primary
             // then reports the loss itself, unless it is dead and this copy is needed.
             case VmInput.ConversionFailed failure
-                    when isRestoring(state)
+                    when state.restoresMirror()
                             && failure.reporter().equals(secondary)
                             && !hasJustMigrated(state) ->
                     builder;
@@ -257,7 +250,7 @@ final class MirrorConversion {
 
     private static VmDecisionBuilder onFailed(
             VmDecisionBuilder builder, Syncing state, RefusalReason reason) {
-        if (!isRestoring(state)) {
+        if (!state.restoresMirror()) {
             return abort(builder, state, reason);
         }
         var view = builder.view();
@@ -276,7 +269,7 @@ final class MirrorConversion {
      */
     static VmDecisionBuilder abort(VmDecisionBuilder builder, Syncing state, RefusalReason reason) {
         var mirror = state.vm().mirror().orElseThrow();
-        if (isRestoring(state)) {
+        if (state.restoresMirror()) {
             return builder;
         }
         if (!areBothEligible(builder, state.primary(), mirror)) {
@@ -288,7 +281,7 @@ final class MirrorConversion {
 
     /** Leaves the conversion without undoing it, because the primary is about to end. */
     static VmDecisionBuilder abandon(VmDecisionBuilder builder, Syncing state, String reason) {
-        return isRestoring(state)
+        return state.restoresMirror()
                 ? builder.addEvent(
                                 new VmEvent.ConversionEnded(
                                         builder.at(), state.primary(), state.secondary(), true))
@@ -322,7 +315,7 @@ final class MirrorConversion {
 
     private static VmDecisionBuilder dropMirror(
             VmDecisionBuilder builder, Syncing state, String reason) {
-        if (isRestoring(state)) {
+        if (state.restoresMirror()) {
             builder.addEvent(
                     new VmEvent.ConversionEnded(
                             builder.at(), state.primary(), state.secondary(), false));

@@ -4,6 +4,8 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
@@ -18,10 +20,13 @@ import java.util.Optional;
 final class ShutdownFaults {
     private ShutdownFaults() {}
 
-    /** Returns empty unless the input reports a fault that the mirror can make up for. */
+    /**
+     * Returns empty unless the input reports a fault that the mirror can make up for. A server of
+     * Belay 0.4.0 obeys no such decision during a shutdown.
+     */
     static Optional<Decision<VmEvent, VmAction>> decide(
             Stopping state, VmDecisionContext context, VmInput input) {
-        if (state.kill() || !reportsLostCopy(input)) {
+        if (state.kill() || !context.convertsMirrors() || !reportsLostCopy(input, context.view())) {
             return Optional.empty();
         }
         if (input instanceof VmInput.PeerLost(var reporter, var peer, _)
@@ -39,12 +44,17 @@ final class ShutdownFaults {
                                 : decision);
     }
 
-    /** Only a copy that has missed a write is given up, so an idle guest keeps both. */
-    private static boolean reportsLostCopy(VmInput input) {
-        return input instanceof VmInput.PeerLost
-                || input instanceof VmInput.DiskFailed
-                || input instanceof VmInput.DiskStalled
-                || input instanceof VmInput.ReplicaHung;
+    /**
+     * A guest that shuts down can wait out a brief stall. Leaving its own disk would tie its next
+     * start to the mirror's server, which may lack the memory.
+     */
+    private static boolean reportsLostCopy(VmInput input, ClusterView view) {
+        return switch (input) {
+            case VmInput.PeerLost _, VmInput.DiskFailed _, VmInput.ReplicaHung _ -> true;
+            case VmInput.DiskStalled(var replica, _) ->
+                    PairDisks.failedDisk(replica.server(), view).isPresent();
+            default -> false;
+        };
     }
 
     /** The events that give up a copy lead to the states of a running VM. */

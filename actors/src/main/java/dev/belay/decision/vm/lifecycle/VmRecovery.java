@@ -202,8 +202,12 @@ public final class VmRecovery {
     private static VmDecisionBuilder kill(
             VmDecisionBuilder builder, ReplicaId replicaId, String reason, boolean useOtherServer) {
         var context = builder.context();
-        if (builder.vm().failover().filter(active -> !active.cause().equals(reason)).isPresent()) {
-            // The report of a failover keeps its first cause.
+        // A failover's report keeps its first cause, and a stop records no failure at its end.
+        if (!builder.vm().shouldRun()
+                || builder.vm()
+                        .failover()
+                        .filter(active -> !active.cause().equals(reason))
+                        .isPresent()) {
             builder.addEvent(
                     new VmEvent.ProblemBegan(context.at(), replicaId, reason, Optional.empty()));
         }

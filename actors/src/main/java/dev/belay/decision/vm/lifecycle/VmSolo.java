@@ -35,6 +35,7 @@ import java.util.stream.Stream;
  *
  * <pre>
  *  Lockstep  --a replica is lost, fails or is no longer needed--> GoingSolo
+ *  Lockstep  --the secondary can stay on as a mirror------------> see {@link MirrorConversion}
  *  Lockstep  --both servers are lost----------------------------> FailingOver
  *  Lockstep  --the survivor's disk cannot be read---------------> see {@link UnusableSurvivors}
  *  GoingSolo --the winner confirms that it runs alone-----------> Running
@@ -99,6 +100,12 @@ final class VmSolo {
                     when !state.vm().needsLockstep() || state.vm().isChangingHardware() ->
                     leaveLockstep(new VmDecisionBuilder(context, state), state).build();
             case VmInput.Tick _ -> evacuateIfNeeded(state, context);
+            case VmInput.DiskResponded(var replicaId)
+                    when replicaId.equals(state.primary())
+                            && !state.vm().needsLockstep()
+                            && !DiskJobConflicts.mustDeferChanges(state, context.view())
+                            && ConversionPlanner.canSecondaryBecomeMirror(state, context.view()) ->
+                    becomeMirrored(new VmDecisionBuilder(context, state), state).build();
             case VmInput.GuestPanicked(var replicaId)
                     when replicaId.equals(state.primary())
                             && ServerEligibility.isEligibleToRun(context.view(), replicaId) ->
@@ -278,11 +285,7 @@ final class VmSolo {
     /** The secondary's disks stay a mirror, if they may, until another server has a copy. */
     private static VmDecisionBuilder giveUpSecondary(Lockstep state, VmDecisionContext context) {
         return ConversionPlanner.canSecondaryBecomeMirror(state, context.view())
-                ? MirrorConversion.begin(
-                        new VmDecisionBuilder(context, state),
-                        state.primary(),
-                        state.secondary(),
-                        PairPurpose.MIRROR)
+                ? becomeMirrored(new VmDecisionBuilder(context, state), state)
                 : plannedFailover(
                         state,
                         context,
@@ -367,8 +370,12 @@ final class VmSolo {
         // The builder has the state after any stop request.
         if (builder.state() instanceof Lockstep current
                 && ConversionPlanner.canSecondaryBecomeMirror(current, builder.view())) {
-            return MirrorConversion.begin(
-                    builder, state.primary(), state.secondary(), PairPurpose.MIRROR);
+            // Neither a takeover nor a switch of disks is possible during the conversion, so a
+            // fault that is not
+            // detected yet must be ruled out.
+            return PairDisks.mustKeepPeer(state, builder.view())
+                    ? becomeMirrored(builder, state)
+                    : builder.addAction(new VmAction.ProbeDisk(state.primary()));
         }
         var selected = selectWinner(builder.context(), state);
         if (selected.isPresent()
@@ -392,6 +399,11 @@ final class VmSolo {
                                 state.peerOf(winner),
                                 "the secondary is no longer needed"))
                 .orElse(builder);
+    }
+
+    private static VmDecisionBuilder becomeMirrored(VmDecisionBuilder builder, Lockstep state) {
+        return MirrorConversion.begin(
+                builder, state.primary(), state.secondary(), PairPurpose.MIRROR);
     }
 
     static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {

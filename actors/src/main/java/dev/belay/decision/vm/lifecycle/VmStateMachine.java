@@ -92,6 +92,8 @@ public final class VmStateMachine {
                     onReplicaSeen(s, replicaId);
             case Present s when input instanceof VmInput.DiskJobFinished(var job) ->
                     DiskJobs.onJobFinished(s, context, job);
+            case Syncing s when input instanceof VmInput.Tick && s.precedesShutdown() ->
+                    VmPairing.whenSyncing(s, context, input);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
             case Running s when input instanceof VmInput.DevicesPlugged report ->
@@ -163,6 +165,7 @@ public final class VmStateMachine {
                     VmInput.GuestCheckSeen _,
                     VmInput.DiskFailed _,
                     VmInput.DiskStalled _,
+                    VmInput.DiskResponded _,
                     VmInput.ServerLost _,
                     VmInput.FenceProved _,
                     VmInput.BackOffElapsed _,

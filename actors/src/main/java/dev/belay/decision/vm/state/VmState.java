@@ -144,6 +144,16 @@ public sealed interface VmState {
             return mirrorStep.isPresent() && vm.mirror().isPresent();
         }
 
+        /** Returns whether the pair is becoming a plain mirror, which nothing interrupts. */
+        public boolean restoresMirror() {
+            return keepsMirror() && !isAt(MirrorStep.COPY) && stepPurpose() == PairPurpose.MIRROR;
+        }
+
+        /** Returns whether the guest is asked to shut down once this step is complete. */
+        public boolean precedesShutdown() {
+            return restoresMirror() && !vm.shouldRun();
+        }
+
         /** Returns the mirror that the secondary is about to replace. */
         public Optional<ReplicaId> outgoingMirror() {
             return vm.mirror().filter(mirror -> !mirror.equals(secondary));

@@ -8,10 +8,13 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.spec.ProtectionLevel;
@@ -25,10 +28,12 @@ class ShutdownFaultsTest {
     private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO");
     private static final VmInput MIRROR_LOST =
             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write failed");
+    private static final VmInput DISK_RESPONDED = new VmInput.DiskResponded(ALPHA_REPLICA);
     private static final VmInput STOPPED =
             new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.STOPPED, "stopped on request");
 
     private Instant time = NOW;
+    private ClusterView view = Samples.BOTH_SERVERS_UP.view();
     private VmState.Present state =
             new VmState.Running(
                     Samples.vmWithMirroredDisk()
@@ -39,9 +44,7 @@ class ShutdownFaultsTest {
 
     private List<VmAction> apply(VmInput input) {
         time = time.plusSeconds(1);
-        var context =
-                new VmDecisionContext(
-                        time, "witness", Samples.BOTH_SERVERS_UP.view(), List.of(), true);
+        var context = new VmDecisionContext(time, "witness", view, List.of(), true);
         if (!(VmStateMachine.decide(state, context, input)
                 instanceof Decision.Accepted<VmEvent, VmAction> accepted)) {
             return List.of();
@@ -91,7 +94,7 @@ class ShutdownFaultsTest {
         apply(STOP);
         apply(new VmInput.Start());
 
-        apply(new VmInput.DiskStalled(ALPHA_REPLICA, "no response"));
+        apply(DISK_FAILED);
         apply(STOPPED);
 
         assertThat(state)
@@ -99,6 +102,74 @@ class ShutdownFaultsTest {
                         VmState.Placing.class,
                         placing -> assertThat(placing.candidate()).isEqualTo(BETA));
         assertThat(state.vm().failoverCount()).isZero();
+    }
+
+    @Test
+    void stallIsWaitedOutUntilTheDiskCountsAsHung() {
+        var stall = new VmInput.DiskStalled(ALPHA_REPLICA, "no response");
+        apply(STOP);
+        assertThat(apply(stall)).isEmpty();
+
+        var hung =
+                new Component(
+                        Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_HUNG);
+        view = view.withServer(view.server(ALPHA).orElseThrow().withComponents(List.of(hung)));
+
+        assertThat(apply(stall))
+                .containsExactly(new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA));
+    }
+
+    @Test
+    void serversOfTheLastReleaseKeepBothCopies() {
+        apply(STOP);
+
+        assertThat(VmStateMachine.decide(state, Samples.BOTH_SERVERS_UP, MIRROR_LOST))
+                .isInstanceOf(Decision.Ignored.class);
+    }
+
+    @Test
+    void stoppedVmSaysThatItWasKilledAfterLosingBothCopies() {
+        apply(STOP);
+        apply(DISK_FAILED);
+        apply(MIRROR_LOST);
+        apply(STOPPED);
+
+        assertThat(VmExplanation.of(state, view))
+                .startsWith("Stopped at")
+                .contains("the mirror on server beta was lost");
+    }
+
+    @Test
+    void silentSecondaryDoesNotHoldUpAStop() {
+        enterLockstep();
+        apply(STOP);
+        apply(DISK_RESPONDED);
+        view = view.withServer(view.server(BETA).orElseThrow().withReachable(false));
+
+        assertThat(apply(new VmInput.Tick()))
+                .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+    }
+
+    @Test
+    void secondaryCanTakeOverUntilThePrimarysDiskHasResponded() {
+        var probe = new VmAction.ProbeDisk(ALPHA_REPLICA);
+        enterLockstep();
+        assertThat(apply(DISK_RESPONDED)).as("a reply to a canceled request").isEmpty();
+
+        assertThat(apply(STOP)).containsExactly(probe);
+        assertThat(apply(new VmInput.Tick())).containsExactly(probe);
+        assertThat(VmExplanation.of(state, view)).startsWith("About to shut down");
+
+        assertThat(apply(new VmInput.ReplicaHung(ALPHA_REPLICA, VmInput.ReplicaHung.DISK_STALLED)))
+                .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+        assertThat(apply(new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of())))
+                .contains(new VmAction.StopReplica(BETA_REPLICA, false));
+    }
+
+    private void enterLockstep() {
+        apply(new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
+        apply(new VmInput.ConversionConfirmed(state.vm().epoch()));
+        assertThat(state).isInstanceOf(VmState.Lockstep.class);
     }
 
     @Test
@@ -113,12 +184,13 @@ class ShutdownFaultsTest {
 
     @Test
     void lockstepGuestShutsDownWithAMirror() {
-        apply(new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
-        apply(new VmInput.ConversionConfirmed(state.vm().epoch()));
-        assertThat(state).isInstanceOf(VmState.Lockstep.class);
+        enterLockstep();
 
         apply(STOP);
+        apply(DISK_RESPONDED);
         apply(new VmInput.Tick());
+        assertThat(VmExplanation.stateName(state)).isEqualTo("GoingSolo");
+        assertThat(VmExplanation.of(state, view)).startsWith("About to shut down on server alpha");
         apply(new VmInput.ConversionConfirmed(state.vm().epoch()));
 
         assertShuttingDown();

@@ -91,8 +91,10 @@ class PairDisksTest {
     }
 
     private static VmState.Syncing leavingLockstep() {
+        var context = converting(HEALTHY_ALPHA, HEALTHY_BETA);
+        var probing = stateAfter(CONVERTED, context, TO_COMPONENT);
         return (VmState.Syncing)
-                stateAfter(CONVERTED, converting(HEALTHY_ALPHA, HEALTHY_BETA), TO_COMPONENT);
+                stateAfter(probing, context, new VmInput.DiskResponded(ALPHA_REPLICA));
     }
 
     private static Present withDetached(VmState state, ReplicaId replica) {
