@@ -6,7 +6,9 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.lab.ComponentFault;
 import dev.belay.programs.MemoryLoad;
 import java.io.IOException;
+import java.nio.file.Files;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -84,5 +86,45 @@ class ConversionDiskFaultTest {
             cluster.repair(faulty);
             cluster.deleteVm(name);
         }
+    }
+
+    /** The restart would otherwise depend on the disk that may have caused the crash. */
+    @Test
+    void primaryThatCrashesWhileLeavingLockstepDoesNotOutdateItsPeer() throws IOException {
+        var cluster = new ClusterDriver(LAB.lab());
+        var name = "crashed";
+        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
+        cluster.awaitField(name, "state", "Lockstep");
+        var primary = cluster.serverOf(name);
+        var qemu =
+                cluster.lab().qemuProcesses(name).stream()
+                        .filter(process -> process.node().equals(primary))
+                        .findFirst()
+                        .orElseThrow();
+        try {
+            LockstepVmDriver.signal(qemu.pid(), "STOP");
+            new MirroredVmDriver(cluster, name, guest).setProtectionLevel("component");
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() -> isBlockedInConversion(cluster, name, primary));
+            LockstepVmDriver.signal(qemu.pid(), "KILL");
+
+            cluster.awaitField(name, "protection", "^PROTECTED$");
+            assertThat(cluster.belay("events " + name).lines())
+                    .anyMatch(line -> line.contains("FailoverBegan"))
+                    .noneMatch(line ->
+                            line.matches(
+                                    ".*SoloGranted +winner=\\S+ \\S+ server=" + primary + ".*"));
+        } finally {
+            cluster.deleteVm(name);
+        }
+    }
+
+    /** On a slow machine, the secondary may take over before the conversion begins. */
+    private static boolean isBlockedInConversion(ClusterDriver cluster, String name, String primary)
+            throws IOException {
+        return !cluster.serverOf(name).equals(primary)
+                || Files.readString(cluster.lab().logFile(primary))
+                        .lines()
+                        .anyMatch(line -> line.matches(".* " + name + " e\\d+ on .* is hung.*"));
     }
 }

@@ -234,7 +234,7 @@ final class CopyDamageFault {
     private void resume() {
         lab.post(vmPath() + "/start");
         var spec = (ObjectNode) status();
-        if (!Set.of("Running", "Raising").contains(spec.path("state").asString())) {
+        if (!Set.of("Running", "Raising", "Lockstep").contains(spec.path("state").asString())) {
             throw new LabException(spec.path("explanation").asString());
         }
         spec.set("placement", statusBefore.path("placement"));

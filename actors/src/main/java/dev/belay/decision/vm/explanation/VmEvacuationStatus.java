@@ -107,6 +107,11 @@ public record VmEvacuationStatus(
                     Optional.of(statusOfMirror(s, server, view));
             case Syncing s when s.precedesShutdown() && isOn(s.primary(), server) ->
                     Optional.of(inProgress(vmName, "shutting down"));
+            case Lockstep s
+                    when !s.vm().shouldRun()
+                            && s.vm().jobs().isEmpty()
+                            && isOn(s.primary(), server) ->
+                    Optional.of(inProgress(vmName, "shutting down"));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.replicaId(), server)

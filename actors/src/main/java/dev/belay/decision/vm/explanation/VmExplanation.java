@@ -356,7 +356,8 @@ public final class VmExplanation {
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
             case Lockstep s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
-                    "About to shut down on server %s.".formatted(s.primary().server());
+                    "About to shut down on server %s, once its disk has completed a write. To kill it now: belay vm stop %s --kill"
+                            .formatted(s.primary().server(), vmName(s));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
                     (PairDisks.hasUnreadableMember(s, view)
                                     ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"

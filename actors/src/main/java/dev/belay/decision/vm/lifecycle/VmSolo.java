@@ -370,12 +370,7 @@ final class VmSolo {
         // The builder has the state after any stop request.
         if (builder.state() instanceof Lockstep current
                 && ConversionPlanner.canSecondaryBecomeMirror(current, builder.view())) {
-            // Neither a takeover nor a switch of disks is possible during the conversion, so a
-            // fault that is not
-            // detected yet must be ruled out.
-            return PairDisks.mustKeepPeer(state, builder.view())
-                    ? becomeMirrored(builder, state)
-                    : builder.addAction(new VmAction.ProbeDisk(state.primary()));
+            return convertOnceDiskResponds(builder, state);
         }
         var selected = selectWinner(builder.context(), state);
         if (selected.isPresent()
@@ -399,6 +394,20 @@ final class VmSolo {
                                 state.peerOf(winner),
                                 "the secondary is no longer needed"))
                 .orElse(builder);
+    }
+
+    /**
+     * A write that fails or hangs during the conversion ends the guest, whereas in lockstep the
+     * secondary takes over. A guest that still runs on a dead or full disk is not writing.
+     */
+    private static VmDecisionBuilder convertOnceDiskResponds(
+            VmDecisionBuilder builder, Lockstep state) {
+        if (!PairDisks.mustKeepPeer(state, builder.view())) {
+            return builder.addAction(new VmAction.ProbeDisk(state.primary()));
+        }
+        return PairDisks.onlyHangs(state.vm(), state.primary(), builder.view())
+                ? builder
+                : becomeMirrored(builder, state);
     }
 
     private static VmDecisionBuilder becomeMirrored(VmDecisionBuilder builder, Lockstep state) {

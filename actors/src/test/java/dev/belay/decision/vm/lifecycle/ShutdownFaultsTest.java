@@ -110,10 +110,7 @@ class ShutdownFaultsTest {
         apply(STOP);
         assertThat(apply(stall)).isEmpty();
 
-        var hung =
-                new Component(
-                        Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_HUNG);
-        view = view.withServer(view.server(ALPHA).orElseThrow().withComponents(List.of(hung)));
+        hangDiskOfAlpha();
 
         assertThat(apply(stall))
                 .containsExactly(new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA));
@@ -164,6 +161,25 @@ class ShutdownFaultsTest {
                 .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
         assertThat(apply(new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of())))
                 .contains(new VmAction.StopReplica(BETA_REPLICA, false));
+    }
+
+    @Test
+    void levelChangeLeavesAHungPrimaryToTheTakeover() {
+        enterLockstep();
+        apply(new VmInput.SetProtectionLevel(ProtectionLevel.COMPONENT));
+        hangDiskOfAlpha();
+
+        assertThat(apply(new VmInput.Tick())).isEmpty();
+
+        assertThat(apply(new VmInput.ReplicaHung(ALPHA_REPLICA, VmInput.ReplicaHung.DISK_STALLED)))
+                .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+    }
+
+    private void hangDiskOfAlpha() {
+        var hung =
+                new Component(
+                        Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_HUNG);
+        view = view.withServer(view.server(ALPHA).orElseThrow().withComponents(List.of(hung)));
     }
 
     private void enterLockstep() {
