@@ -235,8 +235,7 @@ final class QemuPairOperations implements PairOperations {
                     try {
                         return runConversion(command, sync, progressListener);
                     } catch (IOException | RuntimeException e) {
-                        // A failure to restore the mirror would outdate it, in favor of a dead
-                        // guest.
+                        // A reported failure would outdate the mirror in favor of a dead guest.
                         if (command.address().isMirror()
                                 && !command.copiesToNewMirror()
                                 && hasExited(command.replicaId(), e)) {
