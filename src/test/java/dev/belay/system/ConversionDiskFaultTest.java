@@ -7,6 +7,7 @@ import dev.belay.lab.ComponentFault;
 import dev.belay.programs.MemoryLoad;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -81,6 +82,36 @@ class ConversionDiskFaultTest {
                 cluster.awaitField(name, "state", "Running");
                 // A process that is stuck on the hung disk cannot end.
                 cluster.repair(faulty);
+            });
+        } finally {
+            cluster.repair(faulty);
+            cluster.deleteVm(name);
+        }
+    }
+
+    @Test
+    void guestLeavesItsHungDiskAlthoughItsLevelIsRaisedMeanwhile() throws IOException {
+        var cluster = new ClusterDriver(LAB.lab());
+        var name = "borrower";
+        var guest = cluster.createVmWithShell(name, "{'level': 'component'}");
+        var driver = new MirroredVmDriver(cluster, name, guest);
+        driver.awaitMirrored();
+        var faulty = cluster.serverOf(name);
+        try {
+            driver.assertUninterrupted(() -> {
+                cluster.lab().injectFault(faulty, ComponentFault.DISK_HANG);
+                await().atMost(ClusterDriver.TIMEOUT)
+                        .pollInterval(Duration.ofMillis(20))
+                        .until(() ->
+                                !cluster.vm(name)
+                                        .path("protection")
+                                        .asString()
+                                        .equals("PROTECTED"));
+                driver.setProtectionLevel("system");
+                cluster.awaitField(name, "primary", cluster.otherServer(faulty));
+                cluster.repair(faulty);
+                cluster.awaitField(name, "state", "Lockstep");
+                driver.setProtectionLevel("component");
             });
         } finally {
             cluster.repair(faulty);

@@ -322,6 +322,8 @@ public final class VmExplanation {
             case Waiting s -> describeWaiting(s, view);
             case Placing s -> "Reserving memory on server " + s.candidate() + ".";
             case Starting s -> describeStarting(s, view);
+            case Running s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
+                    "About to shut down on server %s.".formatted(s.replicaId().server());
             case Running s -> describeRunning(s, view);
             case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
                     "Running on server %s%s. Reserving memory on server %s."

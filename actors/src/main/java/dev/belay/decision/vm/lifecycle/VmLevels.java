@@ -184,6 +184,8 @@ public final class VmLevels {
             case Lockstep s when !s.vm().needsLockstep() ->
                     VmSolo.leaveLockstep(builder, s).build();
             case GoingSolo _ -> builder.build();
+            // A guest on its mirror's disks must move there before it can get a second copy.
+            case VmState.Running s when s.vm().diskLender().isPresent() -> builder.build();
             case VmState.Running s when s.vm().needsLockstep() && s.vm().mirror().isPresent() ->
                     VmMirror.beginLockstep(builder, s).build();
             default -> SecondServerSearch.searchIfNeeded(builder).build();

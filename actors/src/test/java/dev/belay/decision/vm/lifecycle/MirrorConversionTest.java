@@ -79,6 +79,32 @@ class MirrorConversionTest {
     }
 
     @Test
+    void guestOnItsMirrorsDisksMigratesBeforeItEntersLockstep() {
+        apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
+
+        apply(RAISE);
+        apply(new VmInput.Tick());
+        apply(new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA));
+
+        assertThat(vm().spec().level()).isEqualTo(ProtectionLevel.SYSTEM);
+        assertThat(state)
+                .isInstanceOfSatisfying(
+                        VmState.GoingSolo.class,
+                        solo -> assertThat(solo.winner()).isEqualTo(BETA_REPLICA));
+        assertThat(vm().epoch()).as("no conversion has begun").isEqualTo(EPOCH_8);
+    }
+
+    @Test
+    void stopThatInterruptsAMigrationPromisesNoOther() {
+        apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
+        apply(new VmInput.Tick());
+
+        apply(new VmInput.Stop(false));
+
+        assertThat(explanation()).startsWith("About to shut down on server alpha.");
+    }
+
+    @Test
     void declinedLockstepIsExplainedAndRetriedOnRequest() {
         apply(RAISE);
         declineCopy();
