@@ -7,6 +7,7 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.PairDisks;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
@@ -173,6 +174,8 @@ public final class VmLevels {
         }
         builder.addEvent(new VmEvent.LevelChanged(builder.at(), level));
         return switch (builder.state()) {
+            // A guest on its mirror's disks must move there, whatever its level.
+            case Present s when s.vm().diskLender().isPresent() -> builder.build();
             case Syncing s ->
                     VmPairing.abortSync(
                                     builder,
@@ -184,10 +187,12 @@ public final class VmLevels {
             case Lockstep s when !s.vm().needsLockstep() ->
                     VmSolo.leaveLockstep(builder, s).build();
             case GoingSolo _ -> builder.build();
-            // A guest on its mirror's disks must move there before it can get a second copy.
-            case VmState.Running s when s.vm().diskLender().isPresent() -> builder.build();
+            // An escape from a faulty disk and a change of hardware come first, at the next tick.
             case VmState.Running s when s.vm().needsLockstep() && s.vm().mirror().isPresent() ->
-                    VmMirror.beginLockstep(builder, s).build();
+                    (PairDisks.mustKeepPeer(s, builder.view()) || s.vm().isChangingHardware()
+                                    ? builder
+                                    : VmMirror.beginLockstep(builder, s))
+                            .build();
             default -> SecondServerSearch.searchIfNeeded(builder).build();
         };
     }

@@ -102,7 +102,8 @@ final class VmSolo {
             case VmInput.Tick _ -> evacuateIfNeeded(state, context);
             case VmInput.DiskResponded(var replicaId)
                     when replicaId.equals(state.primary())
-                            && !state.vm().needsLockstep()
+                            && (!state.vm().needsLockstep()
+                                    || shouldGiveUpSecondary(state, context))
                             && !DiskJobConflicts.mustDeferChanges(state, context.view())
                             && ConversionPlanner.canSecondaryBecomeMirror(state, context.view()) ->
                     becomeMirrored(new VmDecisionBuilder(context, state), state).build();
@@ -285,7 +286,7 @@ final class VmSolo {
     /** The secondary's disks stay a mirror, if they may, until another server has a copy. */
     private static VmDecisionBuilder giveUpSecondary(Lockstep state, VmDecisionContext context) {
         return ConversionPlanner.canSecondaryBecomeMirror(state, context.view())
-                ? becomeMirrored(new VmDecisionBuilder(context, state), state)
+                ? convertOnceDiskResponds(new VmDecisionBuilder(context, state), state)
                 : plannedFailover(
                         state,
                         context,
@@ -354,6 +355,13 @@ final class VmSolo {
         return EvacuationPolicy.isLeavingFailedComponent(state.vm(), state.primary().server(), view)
                 ? failover(state, context, state.secondary(), reason)
                 : plannedFailover(state, context, state.secondary(), reason);
+    }
+
+    private static boolean shouldGiveUpSecondary(Lockstep state, VmDecisionContext context) {
+        return !isOnlySecondaryDamaged(state)
+                && EvacuationPolicy.replicaToKeepIfPairMustSplit(state, context.view())
+                        .filter(state.primary()::equals)
+                        .isPresent();
     }
 
     private static boolean shouldEvacuatePrimary(Lockstep state, VmDecisionContext context) {

@@ -8,6 +8,7 @@ import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.decision.Component;
 import dev.belay.decision.Decision;
 import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
@@ -20,6 +21,7 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Checks what the operator sees of a conversion. The explorer checks its safety. */
@@ -92,6 +94,77 @@ class MirrorConversionTest {
                         VmState.GoingSolo.class,
                         solo -> assertThat(solo.winner()).isEqualTo(BETA_REPLICA));
         assertThat(vm().epoch()).as("no conversion has begun").isEqualTo(EPOCH_8);
+    }
+
+    @Test
+    void levelChangeDoesNotInterruptTheEscapeFromAFailedDisk() {
+        apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
+        apply(new VmInput.Tick());
+
+        apply(RAISE);
+        apply(new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA));
+
+        assertThat(state).isInstanceOf(VmState.GoingSolo.class);
+    }
+
+    @Test
+    void escapeFromAFailedDiskPrecedesAMigrationToAThirdServer() {
+        state =
+                Samples.applyEvents(
+                        state,
+                        List.of(new VmEvent.MigrationRequested(NOW, Optional.of(Samples.GAMMA))));
+        apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
+
+        apply(new VmInput.Tick());
+        apply(new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA));
+
+        assertThat(state).isInstanceOf(VmState.GoingSolo.class);
+        assertThat(vm().migrationTarget()).contains(Samples.GAMMA);
+    }
+
+    @Test
+    void lockstepDoesNotBeginOnAHungDiskOrDuringAResize() {
+        var view = CONTEXT.view();
+        var hung =
+                new Component(
+                        Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_HUNG);
+        var running = state;
+
+        apply(
+                new VmDecisionContext(
+                        NOW,
+                        "alpha",
+                        view.withServer(
+                                view.server(ALPHA).orElseThrow().withComponents(List.of(hung))),
+                        List.of(),
+                        true),
+                RAISE);
+        assertThat(state).isInstanceOf(VmState.Running.class);
+
+        state = Samples.applyEvents(running, List.of(new VmEvent.DiskGrowthBegan(NOW)));
+        apply(RAISE);
+        assertThat(state).isInstanceOf(VmState.Running.class);
+        assertThat(vm().spec().level()).isEqualTo(ProtectionLevel.SYSTEM);
+    }
+
+    @Test
+    void secondaryThatMustLeaveBecomesAMirrorOnceThePrimarysDiskResponds() {
+        apply(RAISE);
+        apply(new VmInput.ConversionConfirmed(vm().epoch()));
+        var view =
+                Samples.context(
+                                CONTEXT.view().server(ALPHA).orElseThrow(),
+                                CONTEXT.view().server(BETA).orElseThrow(),
+                                Samples.upServer(Samples.GAMMA, Samples.INCARNATION_1, 8192))
+                        .view();
+        var context = new VmDecisionContext(NOW, "alpha", view, List.of(), true);
+
+        apply(context, new VmInput.Migrate(Samples.GAMMA));
+        apply(context, new VmInput.Tick());
+        assertThat(state).isInstanceOf(VmState.Lockstep.class);
+
+        apply(context, new VmInput.DiskResponded(ALPHA_REPLICA));
+        assertThat(state).isInstanceOf(VmState.Syncing.class);
     }
 
     @Test
