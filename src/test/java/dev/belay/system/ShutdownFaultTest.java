@@ -20,9 +20,8 @@ class ShutdownFaultTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
-    private GuestClient guest;
-    private String primary;
-    private String peer;
+
+    private record TestedVm(GuestClient guest, String primary, String peer) {}
 
     @AfterEach
     void deleteVm() {
@@ -34,103 +33,106 @@ class ShutdownFaultTest {
     @CsvSource({"component, DISK_ERROR", "system, DISK_HANG"})
     void guestFinishesItsShutdownOnTheMirrorsDisk(String level, ComponentFault fault)
             throws IOException {
-        createVm(level);
-        beginSlowShutdown("stop");
+        var vm = createVm(level);
+        beginSlowShutdown(vm.guest(), "stop");
 
-        cluster.lab().injectFault(primary, fault);
+        cluster.lab().injectFault(vm.primary(), fault);
 
-        finishShutdownAfterAWrite();
+        finishShutdownAfterAWrite(vm.guest());
         assertStoppedCleanly();
         cluster.belay("vm start " + VM_NAME);
-        assertRunsWithLines(peer, 2);
+        assertRunsWithLines(vm.guest(), vm.peer(), 2);
     }
 
     @Test
     void guestFinishesItsRebootWithoutAHungMirror() throws IOException {
-        createVm("component");
-        var bootId = guest.bootId();
-        beginSlowShutdown("reboot");
+        var vm = createVm("component");
+        var bootId = vm.guest().bootId();
+        beginSlowShutdown(vm.guest(), "reboot");
 
-        cluster.lab().injectFault(peer, ComponentFault.DISK_HANG);
+        cluster.lab().injectFault(vm.peer(), ComponentFault.DISK_HANG);
 
-        finishShutdownAfterAWrite();
+        finishShutdownAfterAWrite(vm.guest());
         cluster.awaitField(VM_NAME, "state", "Running");
-        assertRunsWithLines(primary, 2);
-        assertThat(guest.bootId()).isNotEqualTo(bootId);
+        assertRunsWithLines(vm.guest(), vm.primary(), 2);
+        assertThat(vm.guest().bootId()).isNotEqualTo(bootId);
     }
 
     @Test
     void guestFinishesItsShutdownAfterAPowerCutOfTheMirror() throws IOException {
-        createVm("component");
-        beginSlowShutdown("stop");
+        var vm = createVm("component");
+        beginSlowShutdown(vm.guest(), "stop");
 
-        cluster.lab().cutPower(peer);
+        cluster.lab().cutPower(vm.peer());
 
         try {
-            finishShutdownAfterAWrite();
+            finishShutdownAfterAWrite(vm.guest());
             assertStoppedCleanly();
         } finally {
-            cluster.lab().start(peer);
-            cluster.lab().awaitReady(peer, ClusterDriver.TIMEOUT);
+            cluster.lab().start(vm.peer());
+            cluster.lab().awaitReady(vm.peer(), ClusterDriver.TIMEOUT);
         }
         cluster.belay("vm start " + VM_NAME);
-        assertRunsWithLines(primary, 2);
+        assertRunsWithLines(vm.guest(), vm.primary(), 2);
     }
 
     /** In lockstep, a hang takes seconds to detect, so the stop arrives first. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void busyLockstepVmStopsJustAfterADiskHangs(boolean isPrimarysDisk) throws IOException {
-        createVm("system");
-        guest.runShell(
-                "(while ps | grep '[g]uestd serve';"
-                        + " do date >/data/busy; sync; done) >/dev/null 2>&1 &");
+        var vm = createVm("system");
+        vm.guest()
+                .runShell(
+                        "(while ps | grep '[g]uestd serve';"
+                                + " do date >/data/busy; sync; done) >/dev/null 2>&1 &");
 
-        cluster.lab().injectFault(isPrimarysDisk ? primary : peer, ComponentFault.DISK_HANG);
+        cluster.lab()
+                .injectFault(isPrimarysDisk ? vm.primary() : vm.peer(), ComponentFault.DISK_HANG);
         var stop = RawApi.call(cluster.lab(), "POST", "/api/v1/vms/" + VM_NAME + "/stop", "");
 
         assertThat(stop.status()).isEqualTo(202);
         assertStoppedCleanly();
         cluster.belay("vm start " + VM_NAME);
-        assertRunsWithLines(isPrimarysDisk ? peer : primary, 1);
+        assertRunsWithLines(vm.guest(), isPrimarysDisk ? vm.peer() : vm.primary(), 1);
     }
 
     @Test
     void stoppedLockstepVmStartsWithoutItsLastServer() throws IOException {
-        createVm("system");
+        var vm = createVm("system");
         cluster.belay("vm stop " + VM_NAME);
         assertStoppedCleanly();
 
-        cluster.belay("server maintenance " + primary);
+        cluster.belay("server maintenance " + vm.primary());
         try {
             cluster.belay("vm start " + VM_NAME);
-            assertRunsWithLines(peer, 1);
+            assertRunsWithLines(vm.guest(), vm.peer(), 1);
         } finally {
-            cluster.postServerAction(primary, "/activate");
+            cluster.postServerAction(vm.primary(), "/activate");
         }
     }
 
-    private void createVm(String level) throws IOException {
-        guest = cluster.createVmWithShell(VM_NAME, "{'level': '%s'}".formatted(level));
+    private TestedVm createVm(String level) throws IOException {
+        var guest = cluster.createVmWithShell(VM_NAME, "{'level': '%s'}".formatted(level));
         cluster.awaitField(VM_NAME, "protection", "^PROTECTED$");
-        primary = cluster.serverOf(VM_NAME);
-        peer = cluster.otherServer(primary);
+        var primary = cluster.serverOf(VM_NAME);
         assertThat(guest.appendLineToDisk("line")).isPresent();
+        return new TestedVm(guest, primary, cluster.otherServer(primary));
     }
 
-    private void beginSlowShutdown(String command) throws IOException {
-        signalPowerButtonHandler("STOP");
+    private void beginSlowShutdown(GuestClient guest, String command) throws IOException {
+        signalPowerButtonHandler(guest, "STOP");
         cluster.belay("vm %s %s".formatted(command, VM_NAME));
         cluster.awaitField(VM_NAME, "state", "Stopping");
     }
 
-    private void finishShutdownAfterAWrite() throws IOException {
+    private void finishShutdownAfterAWrite(GuestClient guest) throws IOException {
         assertThat(guest.appendLineToDisk("line")).as("a write during the shutdown").isPresent();
         assertThat(cluster.vm(VM_NAME).path("state").asString()).isEqualTo("Stopping");
-        signalPowerButtonHandler("CONT");
+        signalPowerButtonHandler(guest, "CONT");
     }
 
-    private void signalPowerButtonHandler(String signal) throws IOException {
+    private static void signalPowerButtonHandler(GuestClient guest, String signal)
+            throws IOException {
         guest.runShell(
                 "kill -%s $(ps | awk '/[g]uestd power-button/ {print $1}')".formatted(signal));
     }
@@ -141,7 +143,7 @@ class ShutdownFaultTest {
                 .startsWith("Stopped as requested");
     }
 
-    private void assertRunsWithLines(String server, int lineCount) {
+    private void assertRunsWithLines(GuestClient guest, String server, int lineCount) {
         cluster.awaitField(VM_NAME, "primary", server);
         cluster.awaitReachable(guest);
         assertThat(guest.diskLineCount()).isEqualTo(lineCount);
