@@ -197,6 +197,16 @@ public final class Samples {
         return lockstepVm().withLevel(ProtectionLevel.RESTART);
     }
 
+    /** Returns a VM that runs on alpha, with an up-to-date mirror on beta. */
+    public static VmState.Running runningWithMirror() {
+        return new VmState.Running(
+                vmWithMirroredDisk()
+                        .withGrantedEpoch(EPOCH_8)
+                        .withMirror(BETA_REPLICA)
+                        .withUpToDateDisksOn(ALPHA, BETA),
+                ALPHA_REPLICA);
+    }
+
     public static Vm vmInFailover() {
         return vmThatShouldRun()
                 .withFailover(

@@ -103,12 +103,7 @@ class FaultyDiskStatusTest {
     /** Such a VM needs no lease (safety rule 34). */
     @Test
     void forecastDoesNotBlameQuorumForAHungOnlyCopy() {
-        var spec = Samples.spec(new VmName("db"), DiskKind.MIRRORED);
-        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withUpToDateDisksOn(ALPHA);
-        var twoVoters =
-                new ObservedClusterBuilder()
-                        .withVms(new VmState.Running(vm, Samples.ALPHA_REPLICA))
-                        .withFencedServer(GAMMA);
+        var twoVoters = withOnlyCopyOnAlpha().withFencedServer(GAMMA);
 
         var forecast = forecastOfBeta(twoVoters, HUNG_DISK);
 
@@ -150,12 +145,7 @@ class FaultyDiskStatusTest {
 
     @Test
     void forecastWithoutQuorumSaysThatAnUnreachableOnlyCopyMayKeepRunning() {
-        var spec = Samples.spec(new VmName("db"), DiskKind.MIRRORED);
-        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withUpToDateDisksOn(ALPHA);
-        var twoVoters =
-                new ObservedClusterBuilder()
-                        .withVms(new VmState.Running(vm, Samples.ALPHA_REPLICA))
-                        .withFencedServer(ALPHA);
+        var twoVoters = withOnlyCopyOnAlpha().withFencedServer(ALPHA);
 
         assertThat(twoVoters.forecastLossOf(BETA).vmForecasts())
                 .singleElement()
@@ -252,6 +242,12 @@ class FaultyDiskStatusTest {
 
         assertThat(VmCondition.of(runningWithLocalDisk("/srv/db.raw"), view).isUp()).isFalse();
         assertThat(VmCondition.of(runningWithLocalDisk("/srv2/db.raw"), view).isUp()).isTrue();
+    }
+
+    private static ObservedClusterBuilder withOnlyCopyOnAlpha() {
+        var spec = Samples.spec(new VmName("db"), DiskKind.MIRRORED);
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withUpToDateDisksOn(ALPHA);
+        return new ObservedClusterBuilder().withVms(new VmState.Running(vm, Samples.ALPHA_REPLICA));
     }
 
     private static Present runningWithLocalDisk(String path) {

@@ -32,13 +32,7 @@ class MirrorConversionTest {
     private static final String RATES =
             "the guest wrote 300 MB/s of memory, and the link carried 12 MB/s";
 
-    private VmState state =
-            new VmState.Running(
-                    Samples.vmWithMirroredDisk()
-                            .withGrantedEpoch(EPOCH_8)
-                            .withMirror(BETA_REPLICA)
-                            .withUpToDateDisksOn(ALPHA, BETA),
-                    ALPHA_REPLICA);
+    private VmState state = Samples.runningWithMirror();
 
     private void apply(VmInput input) {
         apply(CONTEXT, input);

@@ -4,7 +4,6 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,13 +33,7 @@ class ShutdownFaultsTest {
 
     private Instant time = NOW;
     private ClusterView view = Samples.BOTH_SERVERS_UP.view();
-    private VmState.Present state =
-            new VmState.Running(
-                    Samples.vmWithMirroredDisk()
-                            .withGrantedEpoch(EPOCH_8)
-                            .withMirror(BETA_REPLICA)
-                            .withUpToDateDisksOn(ALPHA, BETA),
-                    ALPHA_REPLICA);
+    private VmState.Present state = Samples.runningWithMirror();
 
     private List<VmAction> apply(VmInput input) {
         time = time.plusSeconds(1);
