@@ -1,6 +1,7 @@
 package dev.belay.decision;
 
 import dev.belay.model.WireName;
+import java.time.Duration;
 
 /**
  * A server component that can fail independently, and its last observed health.
@@ -25,8 +26,8 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
     public static final String DISK_BYPASSED =
             ", and mounting it would hide the VM disks in that directory";
 
-    private static final String PROBATION =
-            "it works again, and counts as healthy after a waiting time. The fault was: ";
+    private static final String PROBATION = "it works again, and counts as healthy after ";
+    private static final String FORMER_FAULT = " without a fault. The fault was: ";
 
     public enum Kind {
         /** The storage that holds the VMs' files. */
@@ -84,13 +85,21 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
     }
 
     /** Returns this faulty component as it is shown once it works again, but is not trusted yet. */
-    public Component onProbation() {
-        return isOnProbation() ? this : new Component(kind, name, health, PROBATION + reason);
+    public Component onProbation(Duration waitingTime) {
+        long seconds = Math.ceilDiv(waitingTime.toMillis(), 1000);
+        var time = seconds < 120 ? seconds + " s" : Math.ceilDiv(seconds, 60) + " minutes";
+        return isOnProbation()
+                ? this
+                : new Component(kind, name, health, PROBATION + time + FORMER_FAULT + reason);
     }
 
     public Component offProbation() {
         return isOnProbation()
-                ? new Component(kind, name, health, reason.substring(PROBATION.length()))
+                ? new Component(
+                        kind,
+                        name,
+                        health,
+                        reason.substring(reason.indexOf(FORMER_FAULT) + FORMER_FAULT.length()))
                 : this;
     }
 

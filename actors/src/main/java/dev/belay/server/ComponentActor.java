@@ -73,8 +73,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         var self = context.getSelf();
         this.reportsChanges = sensor.notifyOnChange(() -> self.tell(new Changed()));
         this.stateMachine =
-                ComponentStateMachine.withMaxRecoveryPolls(
-                                maxRecoveryTime.dividedBy(sensor.pollInterval()))
+                ComponentStateMachine.of(sensor.pollInterval(), maxRecoveryTime)
                         .onReadings(sensor.knownComponents());
         this.listener = listener;
         this.executor =

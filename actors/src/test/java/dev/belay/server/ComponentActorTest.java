@@ -120,7 +120,9 @@ class ComponentActorTest {
         var failure = nextReport();
         assertThat(failure).extracting(Component::health).containsExactly(Health.FAILED);
         unblockPoll.countDown();
-        assertThat(nextReport()).containsExactly(failure.getFirst().onProbation());
+        assertThat(nextReport())
+                .containsExactly(
+                        failure.getFirst().onProbation(FAST_POLL_INTERVAL.multipliedBy(30)));
         assertThat(nextReport()).isEqualTo(HEALTHY_READING);
     }
 

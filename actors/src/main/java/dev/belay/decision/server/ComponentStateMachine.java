@@ -3,6 +3,7 @@ package dev.belay.decision.server;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -14,12 +15,11 @@ import java.util.stream.Stream;
  *
  * <p>Failures are reported quickly and recoveries slowly. An unhealthy component recovers after it
  * has been healthy or absent for {@value #RECOVERY_POLLS} consecutive polls. That number doubles
- * with each relapse, up to {@code maxRecoveryPolls}. Readings of unknown health are ignored while a
- * component is unhealthy.
+ * with each relapse, up to a limit. Readings of unknown health are ignored while a component is
+ * unhealthy.
  */
-public record ComponentStateMachine(
-        List<TrackedComponent> trackedComponents, long maxRecoveryPolls) {
-    static final ComponentStateMachine INITIAL = withMaxRecoveryPolls(Long.MAX_VALUE);
+public record ComponentStateMachine(List<TrackedComponent> trackedComponents, Pace pace) {
+    static final ComponentStateMachine INITIAL = of(Duration.ofSeconds(1), Duration.ofDays(1));
 
     static final int RECOVERY_POLLS = 30;
 
@@ -40,9 +40,12 @@ public record ComponentStateMachine(
         trackedComponents = List.copyOf(trackedComponents);
     }
 
-    public static ComponentStateMachine withMaxRecoveryPolls(long maxRecoveryPolls) {
-        return new ComponentStateMachine(List.of(), maxRecoveryPolls);
+    public static ComponentStateMachine of(Duration pollInterval, Duration maxRecoveryTime) {
+        return new ComponentStateMachine(
+                List.of(), new Pace(pollInterval, maxRecoveryTime.dividedBy(pollInterval)));
     }
+
+    record Pace(Duration pollInterval, long maxRecoveryPolls) {}
 
     /**
      * The reported state of one component, and the counters that decide when it changes.
@@ -57,7 +60,7 @@ public record ComponentStateMachine(
             return new TrackedComponent(reading, 0, 0, reading.isUnhealthy() ? 1 : 0, 0);
         }
 
-        TrackedComponent afterReading(Component reading, long maxRecoveryPolls) {
+        TrackedComponent afterReading(Component reading, Pace pace) {
             if (reading.health() == Health.UNKNOWN && reported.isUnhealthy()) {
                 return with(reported.offProbation(), worsePolls, goodPolls);
             }
@@ -68,8 +71,8 @@ public record ComponentStateMachine(
                         : withReported(reading);
             }
             if (severityChange < 0) {
-                return reported.isUnhealthy() && goodPolls + 1 < requiredGoodPolls(maxRecoveryPolls)
-                        ? afterBetterPoll(reading, maxRecoveryPolls)
+                return reported.isUnhealthy() && goodPolls + 1 < requiredGoodPolls(pace)
+                        ? afterBetterPoll(reading, pace)
                         : withReported(reading);
             }
             if (reading.health() != Health.HEALTHY && reading.kind().describesRedundancy()) {
@@ -95,17 +98,17 @@ public record ComponentStateMachine(
          * Probation begins after an eighth of the wait, and twice as late after each relapse. A
          * flapping component thus causes few reports.
          */
-        private TrackedComponent afterBetterPoll(Component reading, long maxRecoveryPolls) {
+        private TrackedComponent afterBetterPoll(Component reading, Pace pace) {
             if (reading.health() != Health.HEALTHY) {
                 return with(reported.offProbation(), 0, goodPolls + 1);
             }
             long threshold =
-                    Math.max(MIN_POLLS_BEFORE_PROBATION, requiredGoodPolls(maxRecoveryPolls) / 8)
-                            << probations;
+                    Math.max(MIN_POLLS_BEFORE_PROBATION, requiredGoodPolls(pace) / 8) << probations;
             return reported.isOnProbation() || goodPolls < threshold
                     ? with(reported, 0, goodPolls + 1)
                     : new TrackedComponent(
-                            reported.onProbation(),
+                            reported.onProbation(
+                                    pace.pollInterval().multipliedBy(requiredGoodPolls(pace))),
                             0,
                             goodPolls + 1,
                             recentFailures,
@@ -133,19 +136,19 @@ public record ComponentStateMachine(
         }
 
         /** Handles a poll that no longer lists the component. Returns empty to stop tracking it. */
-        Optional<TrackedComponent> afterAbsence(long maxRecoveryPolls) {
-            return !reported.isUnhealthy() || goodPolls + 1 >= requiredGoodPolls(maxRecoveryPolls)
+        Optional<TrackedComponent> afterAbsence(Pace pace) {
+            return !reported.isUnhealthy() || goodPolls + 1 >= requiredGoodPolls(pace)
                     ? Optional.empty()
                     : Optional.of(with(reported, 0, goodPolls + 1));
         }
 
-        private long requiredGoodPolls(long maxRecoveryPolls) {
+        private long requiredGoodPolls(Pace pace) {
             long minPolls =
                     reported.kind().describesRedundancy()
                             ? REDUNDANCY_RECOVERY_POLLS
                             : RECOVERY_POLLS;
             long polls = minPolls << Math.clamp(recentFailures - 1L, 0, MAX_RECOVERY_DOUBLINGS);
-            return Math.min(polls, Math.max(minPolls, maxRecoveryPolls));
+            return Math.min(polls, Math.max(minPolls, pace.maxRecoveryPolls()));
         }
 
         private static int requiredWorsePolls(Component reading) {
@@ -178,14 +181,14 @@ public record ComponentStateMachine(
         for (var reading : readings) {
             next.add(
                     find(reading)
-                            .map(tracked -> tracked.afterReading(reading, maxRecoveryPolls))
+                            .map(tracked -> tracked.afterReading(reading, pace))
                             .orElseGet(() -> TrackedComponent.initial(reading)));
         }
         trackedComponents.stream()
                 .filter(tracked -> readings.stream().noneMatch(tracked.reported()::isSameComponent))
-                .flatMap(tracked -> tracked.afterAbsence(maxRecoveryPolls).stream())
+                .flatMap(tracked -> tracked.afterAbsence(pace).stream())
                 .forEach(next::add);
-        return new ComponentStateMachine(next, maxRecoveryPolls);
+        return new ComponentStateMachine(next, pace);
     }
 
     /** A failure of the whole sensor makes its known parts unknown, instead of absent. */
@@ -219,9 +222,9 @@ public record ComponentStateMachine(
                         .map(tracked ->
                                 tracked.afterReading(
                                         timeoutReading(tracked.reported(), consecutiveTimeouts),
-                                        maxRecoveryPolls))
+                                        pace))
                         .toList(),
-                maxRecoveryPolls);
+                pace);
     }
 
     private static Component timeoutReading(Component reported, int consecutiveTimeouts) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -115,7 +116,8 @@ class ComponentStateMachineTest {
         assertThat(stateMachine.reportedComponents()).containsExactly(failed);
 
         submitReadings(Kind.DISK, Health.HEALTHY, RECOVERY_POLLS / 4);
-        assertThat(stateMachine.reportedComponents()).containsExactly(failed.onProbation());
+        assertThat(stateMachine.reportedComponents())
+                .containsExactly(failed.onProbation(Duration.ofSeconds(30)));
 
         submitReadings(Kind.DISK, relapse, 1);
         assertThat(stateMachine.reportedComponents()).containsExactly(failed);
@@ -177,7 +179,9 @@ class ComponentStateMachineTest {
 
     @Test
     void recoveryTimeIsCapped() {
-        stateMachine = ComponentStateMachine.withMaxRecoveryPolls(RECOVERY_POLLS + 10);
+        stateMachine =
+                ComponentStateMachine.of(
+                        Duration.ofSeconds(1), Duration.ofSeconds(RECOVERY_POLLS + 10));
         for (int polls : new int[] {RECOVERY_POLLS, RECOVERY_POLLS + 10, RECOVERY_POLLS + 10}) {
             submitReadings(Kind.UPLINK, Health.FAILED, 1);
             submitReadings(Kind.UPLINK, Health.HEALTHY, polls - 1);

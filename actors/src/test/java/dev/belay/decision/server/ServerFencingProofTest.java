@@ -30,6 +30,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Reservation;
 import dev.belay.model.VmName;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -217,7 +218,7 @@ class ServerFencingProofTest {
 
             assertThat(storedAfter(fault, List.of(unread))).containsExactly(unread, fault);
             assertThat(storedAfter(fault, List.of(unread, fault))).containsExactly(unread, fault);
-            assertThat(storedAfter(fault.onProbation(), List.of(unread)))
+            assertThat(storedAfter(fault.onProbation(Duration.ofSeconds(30)), List.of(unread)))
                     .containsExactly(unread, fault);
             assertThat(storedAfter(fault, List.of(repaired))).containsExactly(repaired);
             assertThat(storedAfter(fault, List.of())).isEmpty();
@@ -237,7 +238,8 @@ class ServerFencingProofTest {
                             "no response yet");
             var repaired = new Component(Component.Kind.DISK, "/srv", Component.Health.HEALTHY, "");
 
-            assertThat(storedAfter(hung.onProbation(), List.of(unread))).containsExactly(hung);
+            assertThat(storedAfter(hung.onProbation(Duration.ofSeconds(30)), List.of(unread)))
+                    .containsExactly(hung);
             assertThat(storedAfter(hung, List.of(repaired))).containsExactly(repaired);
         }
 

@@ -32,6 +32,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -232,8 +233,13 @@ class FaultyDiskStatusTest {
 
     @Test
     void diskOnProbationIsDescribedInThePast() {
-        assertThat(ServerExplanation.unhealthyReason(HUNG_DISK.getFirst().onProbation()))
-                .startsWith("the disk holding /srv was faulty");
+        assertThat(
+                        ServerExplanation.unhealthyReason(
+                                HUNG_DISK.getFirst().onProbation(Duration.ofSeconds(30))))
+                .startsWith("the disk holding /srv was faulty")
+                .contains("healthy after 30 s without a fault. The fault was: not responding");
+        assertThat(HUNG_DISK.getFirst().onProbation(Duration.ofSeconds(960)).reason())
+                .contains("after 16 minutes");
     }
 
     @Test

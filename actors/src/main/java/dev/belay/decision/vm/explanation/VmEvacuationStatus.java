@@ -353,7 +353,7 @@ public record VmEvacuationStatus(
             return inProgress(
                     state.name(),
                     problem
-                            + ". That disk works again, and counts as healthy after a waiting time");
+                            + ". That disk works again, and counts as healthy after the time that belay status shows");
         }
         var peerFault = PairDisks.peerFault(state, view);
         var disarmPeriod = view.disarmPeriod();

@@ -155,7 +155,8 @@ class PairDisksTest {
                 List.of(
                         HEALTHY_ALPHA,
                         withComponents(HEALTHY_ALPHA, FULL_DISK),
-                        withComponents(HEALTHY_ALPHA, FAILED_DISK.onProbation()));
+                        withComponents(
+                                HEALTHY_ALPHA, FAILED_DISK.onProbation(Duration.ofSeconds(30))));
 
         for (var pair : PAIRS) {
             for (var alpha : readable) {
@@ -254,7 +255,7 @@ class PairDisksTest {
         for (var loss : MIRROR_LOSSES) {
             for (var state : List.of(MIRRORED, migratingToMirror(), leavingLockstep())) {
                 assertThat(VmStateMachine.decide(state, hung, loss)).isInstanceOf(Ignored.class);
-                for (var disk : List.of(HUNG_DISK.onProbation(), FULL_DISK)) {
+                for (var disk : List.of(HUNG_DISK.onProbation(Duration.ofSeconds(30)), FULL_DISK)) {
                     var readable = converting(withComponents(HEALTHY_ALPHA, disk), HEALTHY_BETA);
                     assertThat(copiesAfter(state, readable, loss)).containsExactly(ALPHA);
                 }
@@ -272,7 +273,8 @@ class PairDisksTest {
                     .isInstanceOf(Ignored.class);
             assertThat(copiesAfter(state, silent, TICK)).containsExactly(ALPHA, BETA);
             var repaired = withDetached(state, ALPHA_REPLICA);
-            var respondsAgain = withComponents(HEALTHY_BETA, HUNG_DISK.onProbation());
+            var respondsAgain =
+                    withComponents(HEALTHY_BETA, HUNG_DISK.onProbation(Duration.ofSeconds(30)));
             assertThat(
                             VmStateMachine.decide(
                                     repaired, converting(HEALTHY_ALPHA, respondsAgain), hang))
@@ -501,7 +503,11 @@ class PairDisksTest {
         for (var pair : PAIRS) {
             assertThat(copiesAfter(pair, context(HEALTHY_ALPHA, BETA_IN_MAINTENANCE), TICK))
                     .containsExactly(ALPHA);
-            for (var disk : List.of(FAILED_DISK, FULL_DISK, FAILED_DISK.onProbation())) {
+            for (var disk :
+                    List.of(
+                            FAILED_DISK,
+                            FULL_DISK,
+                            FAILED_DISK.onProbation(Duration.ofSeconds(30)))) {
                 var context = context(withComponents(HEALTHY_ALPHA, disk), BETA_IN_MAINTENANCE);
                 assertThat(VmStateMachine.decide(pair, context, TICK)).isInstanceOf(Ignored.class);
                 var status = evacuationStatus(pair, BETA, context);

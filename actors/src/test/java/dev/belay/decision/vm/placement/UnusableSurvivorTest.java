@@ -30,6 +30,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ReplicaId;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -119,7 +120,7 @@ class UnusableSurvivorTest {
             assertWins(
                     survivor,
                     LOCKSTEP,
-                    context(server(survivor, HUNG.onProbation()), silent),
+                    context(server(survivor, HUNG.onProbation(Duration.ofSeconds(30))), silent),
                     loss);
         }
     }
@@ -219,7 +220,8 @@ class UnusableSurvivorTest {
     void stopDoesNotLeaveTheOnlyCopyOnAFaultySecondary() {
         var stop = new VmInput.Stop(false);
 
-        for (var fault : List.of(DEAD.onProbation(), PairDisksTest.FULL_DISK)) {
+        for (var fault :
+                List.of(DEAD.onProbation(Duration.ofSeconds(30)), PairDisksTest.FULL_DISK)) {
             var secondary = server(BETA_REPLICA, fault);
             var hung = context(server(ALPHA_REPLICA, HUNG), secondary);
 
