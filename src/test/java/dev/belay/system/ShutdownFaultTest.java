@@ -1,9 +1,12 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.ComponentFault;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -74,6 +77,40 @@ class ShutdownFaultTest {
         }
         cluster.belay("vm start " + VM_NAME);
         assertRunsWithLines(vm.guest(), vm.primary(), 2);
+    }
+
+    /** A disarmed cluster does not migrate the guest away first. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void guestLosesADiskWhileItsServerShutsDown(boolean isPrimarysDisk) throws IOException {
+        var lab = cluster.lab();
+        var vm = createVm("component");
+        signalPowerButtonHandler(vm.guest(), "STOP");
+        cluster.belay("disarm --for 10m --reason test");
+        int logLength = Files.readString(lab.logFile(vm.primary())).length();
+        var shutdown = CompletableFuture.runAsync(() -> lab.shutDown(vm.primary()));
+        try {
+            await().atMost(ClusterDriver.TIMEOUT)
+                    .until(() ->
+                            Files.readString(lab.logFile(vm.primary()))
+                                            .indexOf("-> Leaving", logLength)
+                                    >= 0);
+            lab.injectFault(isPrimarysDisk ? vm.primary() : vm.peer(), ComponentFault.DISK_ERROR);
+
+            assertThat(vm.guest().appendLineToDisk("line"))
+                    .as("a write during the shutdown")
+                    .isPresent();
+            signalPowerButtonHandler(vm.guest(), "CONT");
+        } finally {
+            shutdown.join();
+            lab.repairAll();
+            lab.start(vm.primary());
+            lab.awaitReady(ClusterDriver.TIMEOUT);
+            cluster.belay("arm");
+        }
+        cluster.awaitField(VM_NAME, "protection", "^PROTECTED$");
+        cluster.awaitReachable(vm.guest());
+        assertThat(vm.guest().diskLineCount()).isEqualTo(2);
     }
 
     /** In lockstep, a hang takes seconds to detect, so the stop arrives first. */

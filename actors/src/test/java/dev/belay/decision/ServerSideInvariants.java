@@ -313,10 +313,19 @@ public final class ServerSideInvariants {
                     .as(description)
                     .isEqualTo(state.lastIncarnation());
             assertThat(isCleanedUp(state, state.lastIncarnation())).as(description).isFalse();
-            assertThat(state)
-                    .as(description)
-                    .isInstanceOfAny(
-                            IncarnationState.Joining.class, IncarnationState.Serving.class);
+            if (state instanceof IncarnationState.Leaving) {
+                assertThat(action)
+                        .as(description)
+                        .isInstanceOfAny(
+                                VmAction.GoSolo.class,
+                                VmAction.BorrowDisks.class,
+                                VmAction.CheckRunning.class);
+            } else {
+                assertThat(state)
+                        .as(description)
+                        .isInstanceOfAny(
+                                IncarnationState.Joining.class, IncarnationState.Serving.class);
+            }
         }
     }
 

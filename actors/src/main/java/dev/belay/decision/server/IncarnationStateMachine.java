@@ -56,7 +56,8 @@ public final class IncarnationStateMachine {
     /**
      * Returns whether to forward a command to the VM's replica. While the server is joining or
      * serving, it accepts stop commands for any incarnation, and other commands only for the
-     * current incarnation. While the server is leaving, it accepts only stop commands.
+     * current incarnation. While the server is leaving, it starts nothing, but a guest that is
+     * shutting down may still give up a disk copy.
      */
     public static boolean acceptsCommand(IncarnationState state, VmAction.ReplicaCommand command) {
         boolean isStop = command instanceof VmAction.StopReplica;
@@ -67,13 +68,23 @@ public final class IncarnationStateMachine {
                     isStop
                             || (!cleanedUp
                                     && command.replicaId().incarnation().equals(lastIncarnation));
-            case IncarnationState.Leaving _ -> isStop;
+            case IncarnationState.Leaving(var lastIncarnation) ->
+                    isStop
+                            || (protectsGuest(command)
+                                    && command.replicaId().incarnation().equals(lastIncarnation));
             case Reattaching _,
                     CleaningUp _,
                     IncarnationState.FinalCleanup _,
                     IncarnationState.Left _ ->
                     false;
         };
+    }
+
+    /** These start no process, and the final cleanup ends whatever they act on (safety rule 26). */
+    private static boolean protectsGuest(VmAction.ReplicaCommand command) {
+        return command instanceof VmAction.GoSolo
+                || command instanceof VmAction.BorrowDisks
+                || command instanceof VmAction.CheckRunning;
     }
 
     /**

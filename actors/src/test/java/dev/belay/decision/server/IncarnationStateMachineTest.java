@@ -10,6 +10,7 @@ import static dev.belay.decision.Samples.replicaId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
+import dev.belay.decision.Samples;
 import dev.belay.decision.ServerSideInvariants;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
@@ -262,6 +263,18 @@ class IncarnationStateMachineTest {
     }
 
     @Test
+    void guestMayGiveUpADiskCopyWhileItsServerShutsDown() {
+        var guest = replicaId(EPOCH_7, ALPHA, INCARNATION_2);
+        var leaving = new IncarnationState.Leaving(INCARNATION_2);
+
+        assertThat(
+                        List.<VmAction.ReplicaCommand>of(
+                                new VmAction.GoSolo(guest, Samples.BETA_REPLICA),
+                                new VmAction.BorrowDisks(guest, Samples.BETA_REPLICA)))
+                .allMatch(command -> IncarnationStateMachine.acceptsCommand(leaving, command));
+    }
+
+    @Test
     void acceptsVmStopForAnyIncarnation() {
         var stop = new VmAction.StopReplica(replicaId(EPOCH_7, ALPHA, INCARNATION_1), true);
         for (var state :
@@ -332,6 +345,7 @@ class IncarnationStateMachineTest {
                     List.of(
                             new VmAction.StartReplica(replicaId, SPEC, DiskHistory.NONE),
                             new VmAction.StopReplica(replicaId, true),
+                            new VmAction.GoSolo(replicaId, replicaId),
                             new VmAction.CheckRunning(replicaId, SPEC.level()))) {
                 ServerSideInvariants.checkCommandAcceptance(
                         state, command, IncarnationStateMachine.acceptsCommand(state, command));
