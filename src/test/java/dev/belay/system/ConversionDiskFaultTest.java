@@ -5,15 +5,20 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.ComponentFault;
 import dev.belay.programs.MemoryLoad;
+import dev.belay.qemu.lockstep.RelayProcess;
+import dev.belay.qemu.relay.Relay;
+import dev.belay.qemu.relay.RelayFiles;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Breaks a disk during a conversion, which the other copy must cover like at any other time. */
 @Tag("disks")
@@ -62,10 +67,14 @@ class ConversionDiskFaultTest {
         }
     }
 
-    /** In lockstep, a hang takes seconds to detect, so the request arrives first. */
+    /**
+     * In lockstep, a hang takes seconds to detect, so the request arrives first. The hang blocks
+     * either a checkpoint, and the secondary takes over, or else the conversion.
+     */
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void guestLeavesLockstepJustAfterADiskHangs(boolean isPrimarysDisk) throws IOException {
+    @CsvSource({"true, false", "true, true", "false, false"})
+    void guestLeavesLockstepJustAfterADiskHangs(
+            boolean isPrimarysDisk, boolean isAfterLastCheckpoint) throws IOException {
         var cluster = new ClusterDriver(LAB.lab());
         var name = "lowered";
         var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
@@ -75,6 +84,9 @@ class ConversionDiskFaultTest {
         var faulty = isPrimarysDisk ? primary : cluster.otherServer(primary);
         try {
             driver.assertUninterrupted(() -> {
+                if (isAfterLastCheckpoint) {
+                    endCheckpoints(name);
+                }
                 cluster.lab().injectFault(faulty, ComponentFault.DISK_HANG);
                 driver.postAction("/protect?level=component");
                 cluster.awaitField(name, "primary", cluster.otherServer(faulty));
@@ -87,6 +99,25 @@ class ConversionDiskFaultTest {
             cluster.repair(faulty);
             cluster.deleteVm(name);
         }
+    }
+
+    private static void endCheckpoints(String name) {
+        var process =
+                LAB.lab().qemuProcesses(name).stream()
+                        .flatMap(qemu -> qemu.relay().stream())
+                        .findFirst()
+                        .orElseThrow();
+        var arguments = List.of(process.info().arguments().orElseThrow());
+        var directory = arguments.get(arguments.indexOf(Relay.class.getName()) + 1);
+        var relay =
+                new RelayProcess(
+                        new RelayFiles(Path.of("/proc/" + process.pid(), "root", directory)));
+        try {
+            relay.endCheckpoints(ClusterDriver.TIMEOUT);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        assertThat(relay.holdCheckpoints()).isTrue();
     }
 
     @Test

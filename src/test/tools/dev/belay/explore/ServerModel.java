@@ -489,8 +489,8 @@ final class ServerModel {
                                     request.attempt(),
                                     DeviceCounts.of(request.spec()),
                                     ""));
-            case ReplicaCommand.ProbeDisk(var replicaId) ->
-                    sendToVmEntity(world, vm, new VmInput.DiskResponded(replicaId));
+            case ReplicaCommand.HoldCheckpoints(var replicaId) ->
+                    sendToVmEntity(world, vm, new VmInput.CheckpointsHeld(replicaId));
             case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
                     sendToVmEntity(world, vm, new VmInput.DisksGrown(replicaId, disks));
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {

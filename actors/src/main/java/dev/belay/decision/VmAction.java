@@ -244,9 +244,10 @@ public sealed interface VmAction {
     }
 
     /**
-     * Makes a test write on the replica's server. Only {@link VmInput.DiskResponded} is a reply.
+     * Asks a lockstep primary to finish its checkpoint, and to start no other for a moment. Only
+     * {@link VmInput.CheckpointsHeld} is a reply.
      */
-    record ProbeDisk(ReplicaId replicaId) implements ReplicaCommand {}
+    record HoldCheckpoints(ReplicaId replicaId) implements ReplicaCommand {}
 
     /**
      * Gives the guest the devices of {@code spec} beyond {@code before}. The replica must have no

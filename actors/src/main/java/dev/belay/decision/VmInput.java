@@ -146,6 +146,12 @@ public sealed interface VmInput {
      */
     record Stop(boolean kill) implements Request {}
 
+    /** Stops the VM and starts it again, unless a {@link Stop} arrives meanwhile. */
+    record Reboot(boolean kill) implements Request {}
+
+    /** Lets the guest run on if its reboot is still pending. */
+    record CancelReboot() implements Request {}
+
     /**
      * Deletes the VM.
      *
@@ -230,8 +236,8 @@ public sealed interface VmInput {
     record DevicesPlugged(ReplicaId replicaId, long attempt, DeviceCounts present, String failure)
             implements VmInput {}
 
-    /** The test write of {@link VmAction.ProbeDisk} has succeeded. */
-    record DiskResponded(ReplicaId replicaId) implements VmInput {}
+    /** The reply to {@link VmAction.HoldCheckpoints}. */
+    record CheckpointsHeld(ReplicaId replicaId) implements VmInput {}
 
     /** The guest's kernel panicked; the replica is paused. */
     record GuestPanicked(@WireName("right") ReplicaId replicaId) implements VmInput {}

@@ -126,8 +126,8 @@ public interface PairOperations {
      */
     boolean onPeerSilent(ReplicaId replica);
 
-    /** Makes a test write to the VM storage in the background, and calls back if it succeeds. */
-    void probeDisk(Runnable onSuccess);
+    /** Briefly holds a lockstep primary's checkpoints, and calls back once none is in progress. */
+    void holdCheckpoints(ReplicaId primary, Runnable onHeld);
 
     /** Records that the VM's coordinator has polled this replica. This method is thread-safe. */
     void onCoordinatorContact(ReplicaId replica);

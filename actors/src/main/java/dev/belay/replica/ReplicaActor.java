@@ -204,9 +204,10 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                             .thenRun(() ->
                                     sendToVmEntity.accept(
                                             new VmInput.DisksGrown(replicaId, disks)));
-            case ReplicaCommand.ProbeDisk(var replicaId) ->
-                    pairOperations.probeDisk(
-                            () -> sendToVmEntity.accept(new VmInput.DiskResponded(replicaId)));
+            case ReplicaCommand.HoldCheckpoints(var replicaId) ->
+                    pairOperations.holdCheckpoints(
+                            replicaId,
+                            () -> sendToVmEntity.accept(new VmInput.CheckpointsHeld(replicaId)));
             case ReplicaCommand.PlugDevices(var request) ->
                     replicas.plugDevices(request).thenAccept(sendToVmEntity);
             case ReplicaCommand.RecordLockstep(var replicaId, var peer) ->

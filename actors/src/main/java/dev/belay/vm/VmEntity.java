@@ -433,6 +433,7 @@ public final class VmEntity
                     VmAction.PlugDevices _,
                     VmEvent.VmRenamed _,
                     VmEvent.RenameCompleted _,
+                    VmEvent.RebootRequested _,
                     VmEvent.RevertRequested _,
                     VmEvent.VmCreated _,
                     VmEvent.SpecChanged _,

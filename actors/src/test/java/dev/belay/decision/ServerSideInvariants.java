@@ -128,7 +128,7 @@ public final class ServerSideInvariants {
                         assertThat(receivedAction(input))
                                 .as(description)
                                 .isInstanceOf(VmAction.StopReplica.class);
-                case ReplicaCommand.ProbeDisk(var replicaId) ->
+                case ReplicaCommand.HoldCheckpoints(var replicaId) ->
                         assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                 case ReplicaCommand.GrowDisks(var replicaId, _) ->
                         assertThat(activeReplicaId(before)).as(description).contains(replicaId);

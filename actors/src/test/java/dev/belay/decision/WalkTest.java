@@ -265,9 +265,15 @@ class WalkTest {
                     vm.spec(), vm.spec(), vm.diskHistory().orphanedDisks().getFirst());
         }
         if (!vm.jobs().isEmpty()) {
-            return random.nextBoolean()
-                    ? new VmInput.Stop(false)
-                    : new VmInput.DiskJobFinished(vm.jobs().getFirst());
+            return switch (random.nextInt(8)) {
+                case 0, 1 -> new VmInput.Stop(false);
+                case 2 -> new VmInput.Reboot(random.nextBoolean());
+                case 3 ->
+                        vm.isRebootPending()
+                                ? new VmInput.CancelReboot()
+                                : new VmInput.Reboot(false);
+                default -> new VmInput.DiskJobFinished(vm.jobs().getFirst());
+            };
         }
         return ReplicaIds.secondary(state)
                 .filter(_ -> random.nextBoolean())

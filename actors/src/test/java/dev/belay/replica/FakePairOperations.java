@@ -101,8 +101,8 @@ final class FakePairOperations implements PairOperations {
     }
 
     @Override
-    public void probeDisk(Runnable onSuccess) {
-        onSuccess.run();
+    public void holdCheckpoints(ReplicaId primary, Runnable onHeld) {
+        onHeld.run();
     }
 
     @Override

@@ -88,7 +88,7 @@ final class PairRegistry {
                 new DiskStallDetector(
                         diskCopies.paths().root(),
                         mirroredThreshold,
-                        () -> members.values().stream().anyMatch(PairMember::isMirrored),
+                        () -> members.values().stream().anyMatch(PairMember::canLeaveStalledDisk),
                         stalled ->
                                 onMirroredDiskStallChanged(stalled, mirroredThreshold.duration()));
     }
@@ -136,6 +136,11 @@ final class PairRegistry {
             successor.peerLossHandler().inheritLoss(member.peerLossHandler());
         }
         return successor;
+    }
+
+    void beginLeavingLockstep(PairMember member) throws IOException {
+        member.beginLeavingLockstep();
+        mirroredStallDetector.start();
     }
 
     PairMember require(ReplicaId replicaId) {

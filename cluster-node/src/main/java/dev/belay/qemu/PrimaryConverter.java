@@ -51,7 +51,7 @@ record PrimaryConverter(
         member.awaitEndOfPause(sync::throwIfAborted);
         member.awaitQemuConnection();
         if (command.address().isMirror() && !command.copiesToNewMirror()) {
-            member.beginLeavingLockstep();
+            pairs.beginLeavingLockstep(member);
             var timer = new LapTimer();
             restoreMirror(member, command.peer(), command.address(), sync::throwIfAborted);
             timer.lap("resumed the guest with a plain mirror");

@@ -42,10 +42,8 @@ final class QemuPairOperations implements PairOperations {
     private static final Logger log = LoggerFactory.getLogger(QemuPairOperations.class);
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
 
-    /** Longer than it takes for a disk to count as hung. */
-    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
-
     private final HypervisorContext context;
+
     private final QemuProber prober;
     private final ReplicaLauncher launcher;
     private final PairRegistry pairs;
@@ -368,14 +366,13 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public void probeDisk(Runnable onSuccess) {
+    public void holdCheckpoints(ReplicaId primary, Runnable onHeld) {
         Thread.ofVirtual()
-                .name("probe-disk")
-                .start(() -> {
-                    if (context.diskCopies().canWrite(PROBE_TIMEOUT)) {
-                        onSuccess.run();
-                    }
-                });
+                .name("hold-" + primary.vm())
+                .start(() ->
+                        pairs.find(primary)
+                                .filter(member -> member.relay().holdCheckpoints())
+                                .ifPresent(_ -> onHeld.run()));
     }
 
     @Override

@@ -536,8 +536,8 @@ public final class FakeCluster
                     deliver(vm, new VmInput.SyncConfirmed(primary, secondary));
             case VmAction.ForceCheckpoint(var primary, var secondary, var userRequested) ->
                     deliver(vm, new VmInput.SwitchoverReady(primary, secondary, userRequested));
-            case VmAction.ProbeDisk(var replicaId) ->
-                    deliver(vm, new VmInput.DiskResponded(replicaId));
+            case VmAction.HoldCheckpoints(var replicaId) ->
+                    deliver(vm, new VmInput.CheckpointsHeld(replicaId));
             case VmAction.GoSolo(var winner, var loser) ->
                     deliver(vm, new VmInput.SoloStarted(winner, loser, List.of()));
             case VmAction.BorrowDisks _,

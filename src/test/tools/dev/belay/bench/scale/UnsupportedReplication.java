@@ -88,8 +88,8 @@ final class UnsupportedReplication implements PairOperations {
     public void onVouchedByPeer(ReplicaId replica, ReplicaId peer, long deadline) {}
 
     @Override
-    public void probeDisk(Runnable onSuccess) {
-        onSuccess.run();
+    public void holdCheckpoints(ReplicaId primary, Runnable onHeld) {
+        onHeld.run();
     }
 
     @Override

@@ -59,6 +59,9 @@ public enum ClusterFeature {
     /** Disks, NICs and CPUs are added to running VMs. */
     HOTPLUG(5),
 
+    /** A reboot is one request, so it neither undoes a later stop nor ends halfway. */
+    REBOOT_REQUESTS(5),
+
     /** Servers report their RAID arrays, ZFS pools, power supplies, fans and bonds. */
     REDUNDANT_COMPONENTS(5);
 

@@ -56,7 +56,8 @@ public final class CapacityForecast {
         return new CapacityForecast(view)
                 .forecast(
                         vms.stream()
-                                .filter(state -> state.vm().shouldRun())
+                                .filter(state ->
+                                        state.vm().shouldRun() || state.vm().isRebootPending())
                                 .sorted(Comparator.comparing(state -> state.name().value()))
                                 .toList());
     }

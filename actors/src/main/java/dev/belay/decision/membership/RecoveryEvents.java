@@ -29,7 +29,7 @@ public final class RecoveryEvents {
     public static List<VmEvent> stopVm(VmState.Present state, Instant at) {
         var vm = state.vm();
         var events = new ArrayList<VmEvent>();
-        if (vm.shouldRun() || vm.deleting() || vm.intent().revert().isPresent()) {
+        if (vm.isMeantToRun() || vm.deleting() || vm.intent().revert().isPresent()) {
             events.add(new VmEvent.DesiredStateChanged(at, DesiredState.STOPPED, false));
         }
         var current = ReplicaIds.current(state);

@@ -86,8 +86,8 @@ public sealed interface ReplicaCommand {
         }
     }
 
-    /** Makes a test write. The entity receives {@code DiskResponded} if that succeeds. */
-    record ProbeDisk(ReplicaId replicaId) implements ReplicaCommand {}
+    /** The entity receives {@code CheckpointsHeld} once no checkpoint is in progress. */
+    record HoldCheckpoints(ReplicaId replicaId) implements ReplicaCommand {}
 
     /** Adds devices. The entity then receives {@code DevicesPlugged}. */
     record PlugDevices(VmAction.PlugDevices request) implements ReplicaCommand {}

@@ -213,11 +213,13 @@ public final class ReplicaStateMachine {
                             running -> ReplicaDiskBorrowing.borrowDisks(state, running, mirror));
             case VmAction.GrowDisks(_, var disks) ->
                     ifAlone(state, replicaId, new ReplicaCommand.GrowDisks(replicaId, disks));
-            case VmAction.ProbeDisk _ ->
+            case VmAction.HoldCheckpoints _ ->
                     ifRunning(
                             state,
                             replicaId,
-                            _ -> Transition.of(state, new ReplicaCommand.ProbeDisk(replicaId)));
+                            _ ->
+                                    Transition.of(
+                                            state, new ReplicaCommand.HoldCheckpoints(replicaId)));
             case VmAction.PlugDevices request ->
                     ifAlone(state, replicaId, new ReplicaCommand.PlugDevices(request));
             case VmAction.SetIsos(_, var drives) ->

@@ -4,7 +4,6 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.belay.decision.shutdown.ClusterShutdown.Participant;
 import dev.belay.decision.shutdown.ClusterShutdown.Phase;
-import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
@@ -52,15 +51,10 @@ public record ShutdownSchedule(ClusterShutdown shutdown, Duration elapsed) {
     public List<VmName> unrecordedVms(Collection<Present> vms) {
         var recorded = Set.copyOf(shutdown.vms());
         return vms.stream()
-                .filter(state -> isMeantToRun(state.vm()))
+                .filter(state -> state.vm().isMeantToRun())
                 .map(Present::name)
                 .filter(name -> !recorded.contains(name))
                 .toList();
-    }
-
-    public static boolean isMeantToRun(Vm vm) {
-        return vm.shouldRun()
-                || vm.intent().revert().filter(Vm.Revert::startAfterRevert).isPresent();
     }
 
     /**

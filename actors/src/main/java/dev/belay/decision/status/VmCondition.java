@@ -44,11 +44,14 @@ public enum VmCondition {
     PROTECTED;
 
     public static VmCondition of(Present state, ClusterView view) {
-        if (!state.vm().shouldRun()) {
+        if (!state.vm().shouldRun() && !state.vm().isRebootPending()) {
             return state instanceof Stopped ? OFF : STOPPING;
         }
         if (!view.quorum().hasQuorum() || OnlyCopyExplanation.isUnreachable(state, view)) {
             return POSSIBLY_DOWN;
+        }
+        if (state.vm().isRebootPending()) {
+            return REBOOTING;
         }
         return switch (state) {
             case Placing _, Starting _ -> STARTING;

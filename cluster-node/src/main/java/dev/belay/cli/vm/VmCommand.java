@@ -12,6 +12,7 @@ import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import dev.belay.cli.common.UsageTable;
 import dev.belay.spec.SpecYaml;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -343,6 +344,10 @@ public final class VmCommand extends ApiCommand {
             @Mixin CapacityOverride override,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
+            if (waitOptions.wait) {
+                // The response comes only once the shutdown has begun.
+                session.report(Duration.ZERO, name + ": requesting the reboot");
+            }
             var response =
                     session.client()
                             .sendWithoutBody(

@@ -125,15 +125,19 @@ final class VmActivities {
                                                     .formatted(name, chosen.server()))
                                     .orElse("Start %s from an outdated copy".formatted(name)));
             case "Stop" -> {
-                boolean isKill =
-                        commit.find(VmEvent.StopBegan.class)
-                                .filter(VmEvent.StopBegan::kill)
-                                .isPresent();
+                boolean isKill = isKill(commit);
                 begin(
                         activity(commit, (isKill ? "Power off " : "Shut down ") + name),
                         isKill ? Goal.POWER_OFF : Goal.STOP,
                         Optional.empty());
             }
+            case "Reboot" ->
+                    begin(
+                            activity(commit, (isKill(commit) ? "Reset " : "Reboot ") + name),
+                            Goal.RUN,
+                            Optional.empty());
+            case "CancelReboot" ->
+                    cancelUnfinished(name, "The guest did not start shutting down in time.");
             case "Delete" -> begin(activity(commit, "Delete " + name), Goal.STOP, Optional.empty());
             case "Move" -> describeMigration(commit);
             case "UndoRevert" -> entries.put(activity(commit, "Undo the last revert of " + name));
@@ -223,7 +227,7 @@ final class VmActivities {
                                                 .formatted(String.join(", ", waiting))));
     }
 
-    /** A reboot is a stop that the same user follows with a start before it is over. */
+    /** A stop that the same user follows with a start before it is over is a reboot too. */
     private void describeStart(Commit commit, String text) {
         var activity = activity(commit, text);
         var open = unfinished.get(commit.entityName());
@@ -355,13 +359,19 @@ final class VmActivities {
     }
 
     private void begin(Activity activity, Goal goal, Optional<ServerName> target) {
-        var replaced =
-                unfinished.put(activity.name(), new UnfinishedActivity(activity, goal, target));
-        if (replaced != null) {
-            entries.put(
-                    replaced.activity()
-                            .withResult(TaskState.CANCELED, "A later request replaced it."));
+        cancelUnfinished(activity.name(), "A later request replaced it.");
+        unfinished.put(activity.name(), new UnfinishedActivity(activity, goal, target));
+    }
+
+    private void cancelUnfinished(String name, String reason) {
+        var open = unfinished.remove(name);
+        if (open != null) {
+            entries.put(open.activity().withResult(TaskState.CANCELED, reason));
         }
+    }
+
+    private static boolean isKill(Commit commit) {
+        return commit.find(VmEvent.StopBegan.class).filter(VmEvent.StopBegan::kill).isPresent();
     }
 
     private void follow(UnfinishedActivity open, Commit commit, VmState state) {
@@ -392,7 +402,9 @@ final class VmActivities {
         var server =
                 ReplicaIds.current(present)
                         .filter(replica -> ReplicaIds.isInService(present, replica));
-        if (server.isPresent() && !(state instanceof VmState.Starting)) {
+        if (server.isPresent()
+                && !(state instanceof VmState.Starting)
+                && !present.vm().isRebootPending()) {
             return activity.withResult(
                     TaskState.DONE, "Running on %s.".formatted(server.get().server()));
         }

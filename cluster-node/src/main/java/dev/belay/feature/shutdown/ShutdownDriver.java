@@ -105,7 +105,7 @@ record ShutdownDriver(NodeContext node, ShutdownClock clock) {
                 send(
                         shutdown,
                         vms.stream()
-                                .filter(state -> kill || ShutdownSchedule.isMeantToRun(state.vm()))
+                                .filter(state -> kill || state.vm().isMeantToRun())
                                 .map(Present::name)
                                 .toList(),
                         new VmInput.Stop(kill));

@@ -95,7 +95,7 @@ final class SourceCalls {
                         isReleased && state instanceof VmState.Stopped
                                 ? own.takeover().attempt()
                                 : 0,
-                        (isReleased ? own.takeover().shouldRun() : state.vm().shouldRun())
+                        (isReleased ? own.takeover().shouldRun() : state.vm().isMeantToRun())
                                 || isStoppedForShutdown(state.name()),
                         SiteWire.parse(SiteWire.decompress(answer), TransferRequest.Opened.class)
                                 .disks());

@@ -102,7 +102,7 @@ final class Rehearsal {
     private static boolean isPlainRestart(
             VmState before, Present after, List<VmInput.Request> requests) {
         return before instanceof Present old
-                && old.vm().shouldRun()
+                && old.vm().isMeantToRun()
                 && requests.stream()
                         .anyMatch(request ->
                                 request instanceof VmInput.Stop

@@ -103,7 +103,7 @@ record VmReplacer(
         if (state.vm().pendingChange().isPresent()) {
             requests.add(VmChangeHandler.toRequest(state, state.spec()));
         }
-        if (!isStopped && start != state.vm().shouldRun()) {
+        if (!isStopped && start != state.vm().isMeantToRun()) {
             requests.add(start ? new VmInput.Start() : new VmInput.Stop(true));
         }
         requests.add(new VmInput.Revert(spec, state.spec()));

@@ -490,7 +490,13 @@ public final class VmResource {
             admission.ifPresent(rules ->
                     rules.rehearse(current, List.of(new VmInput.Stop(kill), new VmInput.Start())));
         }
-        var state = new VmReboot(vm, this::submit, () -> requireVm(vm)).run(kill);
+        var state =
+                new VmReboot(
+                                vm,
+                                this::submit,
+                                () -> requireVm(vm),
+                                reader.supports(ClusterFeature.REBOOT_REQUESTS))
+                        .run(kill);
         return Responses.json(202, VmView.of(vm, state, reader.view()));
     }
 
@@ -614,6 +620,7 @@ public final class VmResource {
                         "/api/v1/vms/" + vm,
                         retryAdvice(request),
                         !(request instanceof VmInput.Delete
+                                || request instanceof VmInput.Reboot
                                 || request instanceof VmInput.Revert
                                 || request instanceof VmInput.UndoRevert
                                 || request instanceof VmInput.StartFromOutdatedCopy
@@ -637,7 +644,7 @@ public final class VmResource {
                         && switch (request) {
                             case VmInput.Start _ -> present.vm().desired() == DesiredState.RUNNING;
                             case VmInput.Stop(var kill) ->
-                                    present.vm().desired() == DesiredState.STOPPED
+                                    !present.vm().isMeantToRun()
                                             && (!kill || present instanceof VmState.Stopped);
                             case VmInput.SetProtectionLevel(var level) ->
                                     present.spec().level() == level;
@@ -653,6 +660,8 @@ public final class VmResource {
                             case VmInput.Migrate(var to) -> isOnOrMigratingTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
+                                    VmInput.Reboot _,
+                                    VmInput.CancelReboot _,
                                     VmInput.Revert _,
                                     VmInput.UndoRevert _,
                                     VmInput.StartFromCd _,
@@ -727,6 +736,8 @@ public final class VmResource {
                     VmInput.Site _,
                     VmInput.CopyReport _ ->
                     "Retrying is safe";
+            case VmInput.Reboot _, VmInput.CancelReboot _ ->
+                    "Do not retry without checking: the VM may be rebooting already";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->

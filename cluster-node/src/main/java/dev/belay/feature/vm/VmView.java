@@ -146,7 +146,7 @@ public record VmView(
         var adding = AddedDevicesView.of(state, cluster);
         return new VmView(
                         spec.name(),
-                        Optional.of(vm.desired()),
+                        Optional.of(vm.isRebootPending() ? DesiredState.RUNNING : vm.desired()),
                         VmExplanation.stateName(state),
                         VmExplanation.protection(state, cluster),
                         primary(state),

@@ -43,6 +43,9 @@ public record RelayProcess(RelayFiles files) {
 
     private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
+    /** The cluster asks again. */
+    private static final Duration HOLD_TIMEOUT = Duration.ofSeconds(10);
+
     /** Short, because clients are waiting. Giving up costs them only a retransmission. */
     private static final Duration DETACH_TIMEOUT = Duration.ofMillis(300);
 
@@ -160,6 +163,20 @@ public record RelayProcess(RelayFiles files) {
 
     public boolean isResponding() {
         return tryStatus().isPresent();
+    }
+
+    /** Returns whether lockstep is intact, and no checkpoint will start for a moment. */
+    public boolean holdCheckpoints() {
+        try {
+            return send(Relay.HOLD_COMMAND, HOLD_TIMEOUT).failure().isEmpty();
+        } catch (IOException e) {
+            log.debug("The relay in {} did not hold its checkpoints", files.directory(), e);
+            return false;
+        }
+    }
+
+    public void endCheckpoints(Duration timeout) throws IOException {
+        var _ = send(Relay.END_CHECKPOINTS_COMMAND, timeout);
     }
 
     /** Passes the held frames to QEMU, if the relay still can. */

@@ -171,7 +171,7 @@ public final class PairEventHandler implements PairListener {
             peerLossHandler.onPeerLost("a write to its disks failed");
             return true;
         }
-        if (state.isConverting() && !peerLossHandler.isLeavingPair()) {
+        if (member.isConverting() && !peerLossHandler.isLeavingPair()) {
             // The error recurs when the guest resumes with a plain mirror.
             member.onGuestWriteFailedInConversion();
             return true;

@@ -373,9 +373,25 @@ public final class PairMember {
         setState(state.withConversion(conversion));
     }
 
-    /** Records that a lockstep primary has begun to restore a plain mirror. */
-    public void beginLeavingLockstep() {
-        isLeavingLockstep = state.stage() == PairState.Stage.LOCKSTEP_PRIMARY;
+    /**
+     * Prepares a lockstep primary to restore a plain mirror. QEMU would abort if it began a
+     * checkpoint after a failed write.
+     */
+    public void beginLeavingLockstep() throws IOException {
+        if (state.stage() == PairState.Stage.LOCKSTEP_PRIMARY) {
+            relay().endCheckpoints(PairQmp.DEFAULT_TIMEOUT);
+            isLeavingLockstep = true;
+        }
+    }
+
+    /** Returns whether a disk fault has to wait until the guest has a plain mirror again. */
+    boolean isConverting() {
+        return state.isConverting() || isLeavingLockstep;
+    }
+
+    /** Returns whether the guest leaves its disk for the mirror's if that stalls. */
+    public boolean canLeaveStalledDisk() {
+        return isMirrored() || (isLeavingLockstep && replica.isRunning());
     }
 
     void onGuestWriteFailedInConversion() {
@@ -513,13 +529,13 @@ public final class PairMember {
      */
     public void onLocalDiskUnresponsive(Duration silence) {
         peerLossHandler.runLocked(() -> {
-            if (isMirrored() && !peerLossHandler.isLeavingPair()) {
+            if (canLeaveStalledDisk() && !peerLossHandler.isLeavingPair()) {
                 listener.accept(
                         new ReplicaEvent.DiskUnresponsive(
                                 replica.replicaId(),
                                 "its disk did not respond for %d ms"
                                         .formatted(silence.toMillis())));
-                if (state.isConverting() && peerLossHandler.isPeerHealthy() && canBorrowDisks()) {
+                if (isConverting() && peerLossHandler.isPeerHealthy() && canBorrowDisks()) {
                     failHungWrites();
                 }
             }
@@ -531,7 +547,7 @@ public final class PairMember {
      * begin before that. This method does not block.
      */
     public void interruptConversionWith(ReplicaId loser) {
-        if ((state.isConverting() || isLeavingLockstep) && state.peer().equals(loser)) {
+        if (isConverting() && state.peer().equals(loser)) {
             var detacher = new PrimaryDetacher(replica, qmp(), state);
             disconnectInBackground("its outdated peer", detacher::disconnectPeer);
         }

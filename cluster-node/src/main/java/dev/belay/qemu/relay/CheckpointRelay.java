@@ -98,6 +98,19 @@ final class CheckpointRelay {
         return phase == Phase.SENDING || phase == Phase.LOADING;
     }
 
+    boolean isBetweenCheckpoints() {
+        return phase == Phase.RUNNING;
+    }
+
+    /** Delays the next checkpoint, or returns false if it was delayed just before. */
+    boolean tryHold() {
+        return schedule.hold(loop.now());
+    }
+
+    void startNoMore() {
+        schedule.end();
+    }
+
     private void onPrimaryData(ByteBuffer data) {
         if (phase == Phase.SYNCING) {
             // Not earlier, because the secondary's main loop blocks until the first bytes arrive.

@@ -24,12 +24,19 @@ final class CheckpointSchedule {
 
     private static final long MAX_BUFFER_BYTES = 64 << 20;
 
+    /** Long enough for the cluster to end lockstep. Output that differs waits meanwhile. */
+    private static final long HOLD_NANOS = 2_000_000_000;
+
+    /** A cluster without quorum keeps asking, and must not starve the guest's clients. */
+    private static final long MIN_NANOS_BETWEEN_HOLDS = 4 * HOLD_NANOS;
+
     private final long firstInterval;
     private final long interval;
     private long periodicAt;
     private long earliestAt;
     private long lastDuration;
     private long resumedAt;
+    private long heldUntil = Long.MIN_VALUE;
 
     /** In bytes per nanosecond. */
     private double sendRate = Double.POSITIVE_INFINITY;
@@ -127,8 +134,20 @@ final class CheckpointSchedule {
         return Math.max(MIN_WAIT_NANOS, lastDuration);
     }
 
+    /** Returns whether at least half of a hold remains. */
+    boolean hold(long now) {
+        if (heldUntil <= now - MIN_NANOS_BETWEEN_HOLDS) {
+            heldUntil = now + HOLD_NANOS;
+        }
+        return heldUntil >= now + HOLD_NANOS / 2;
+    }
+
+    void end() {
+        heldUntil = OutputComparison.NEVER;
+    }
+
     long nextCheckpointAt(long neededByOutputAt) {
-        return Math.max(earliestAt, Math.min(periodicAt, neededByOutputAt));
+        return Math.max(Math.max(earliestAt, heldUntil), Math.min(periodicAt, neededByOutputAt));
     }
 
     boolean isPeriodicCheckpointDue(long now) {

@@ -19,6 +19,15 @@ public final class Relay {
     /** Ends lockstep and passes on all held frames. The reply waits until QEMU has read them. */
     public static final byte RELEASE_COMMAND = 'r';
 
+    /**
+     * Briefly delays the next checkpoint. The reply waits until the current one has ended. A
+     * refusal closes the connection.
+     */
+    public static final byte HOLD_COMMAND = 'h';
+
+    /** Starts no further checkpoint. Disk writes and matching output still pass. */
+    public static final byte END_CHECKPOINTS_COMMAND = 'e';
+
     private static final int MAX_DISK_BUFFER_BYTES = 256 << 10;
     private static final long QEMU_CHECK_INTERVAL_NANOS = 1_000_000_000;
 
@@ -28,6 +37,7 @@ public final class Relay {
     private final PairConnections pair;
     private final CheckpointRelay checkpoints;
     private final List<Connection> clientsAwaitingRelease = new ArrayList<>();
+    private final List<Connection> clientsAwaitingHold = new ArrayList<>();
     private boolean isUnplugged;
 
     private Relay(EventLoop loop, RelayOptions options) throws IOException {
@@ -56,6 +66,7 @@ public final class Relay {
         while (!isUnplugged && qemu.filter(ProcessHandle::isAlive).isPresent()) {
             long nextCheckAt = loop.now() + QEMU_CHECK_INTERVAL_NANOS;
             while (!isUnplugged && loop.now() < nextCheckAt) {
+                confirmHold();
                 long deadline = Math.min(nextCheckAt, checkpoints.advance());
                 loop.poll(clientsAwaitingRelease.isEmpty() ? deadline : loop.now());
                 confirmRelease();
@@ -94,12 +105,27 @@ public final class Relay {
     }
 
     private void onCommand(Connection client, byte command) {
-        if (command == RELEASE_COMMAND) {
-            pair.fail("the primary continues alone");
-            nics.forEach(NicRelay::releaseAll);
-            clientsAwaitingRelease.add(client);
-        } else {
-            sendStatus(client);
+        switch (command) {
+            case RELEASE_COMMAND -> {
+                pair.fail("the primary continues alone");
+                nics.forEach(NicRelay::releaseAll);
+                clientsAwaitingRelease.add(client);
+            }
+            case HOLD_COMMAND -> clientsAwaitingHold.add(client);
+            case END_CHECKPOINTS_COMMAND -> {
+                checkpoints.startNoMore();
+                sendStatus(client);
+            }
+            default -> sendStatus(client);
+        }
+    }
+
+    private void confirmHold() {
+        boolean isBroken = pair.failure().isPresent();
+        if (!clientsAwaitingHold.isEmpty() && (isBroken || checkpoints.isBetweenCheckpoints())) {
+            boolean isHeld = !isBroken && checkpoints.tryHold();
+            clientsAwaitingHold.forEach(isHeld ? this::sendStatus : Connection::close);
+            clientsAwaitingHold.clear();
         }
     }
 

@@ -127,4 +127,20 @@ class CheckpointScheduleTest {
                 .isBetween(7_999_000L, 8_000_000L);
         assertThat(schedule.bufferBytes(120_000_000, 10 * MILLISECOND)).isEqualTo(64 << 20);
     }
+
+    @Test
+    void repeatedHoldsDoNotStarveCheckpoints() {
+        long second = Duration.ofSeconds(1).toNanos();
+        var held = new CheckpointSchedule(Duration.ofMillis(100), Duration.ofMillis(100));
+        held.onLockstepStarted(0);
+
+        assertThat(held.hold(0)).isTrue();
+        assertThat(held.hold(second)).isTrue();
+        assertThat(held.hold(second + 1)).isFalse();
+        assertThat(held.hold(9 * second)).isFalse();
+        assertThat(held.nextCheckpointAt(0)).isEqualTo(2 * second);
+
+        assertThat(held.hold(10 * second)).isTrue();
+        assertThat(held.nextCheckpointAt(0)).isEqualTo(12 * second);
+    }
 }

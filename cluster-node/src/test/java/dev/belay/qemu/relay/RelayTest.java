@@ -140,6 +140,37 @@ class RelayTest {
     }
 
     @Test
+    void holdIsConfirmedOnlyBetweenCheckpoints() throws IOException {
+        enterLockstep(false);
+        requestCheckpointFor(frames.udp(2, "covered"));
+        var control = connect(relay.files().controlSocket());
+        send(control, ByteBuffer.wrap(new byte[] {Relay.HOLD_COMMAND}));
+        send(secondary, code(REPLY));
+        stopAndResumePrimary();
+        send(secondary, code(RECEIVED));
+        expectSilence(control);
+
+        send(secondary, code(LOADED));
+
+        assertThat(read(control, 1).get()).as("the checkpoint count").isEqualTo((byte) '1');
+    }
+
+    @Test
+    void diskWritesStillPassOnceCheckpointsHaveEnded() throws IOException {
+        enterLockstep(false);
+        relay.endCheckpoints(LONG);
+
+        send(primary, code(REQUEST));
+        send(primaryOutput, frames.udp(2, "primary"));
+        send(secondaryOutput, frames.udp(2, "differs"));
+        send(primaryDisk, code(DISK_WRITE));
+
+        expect(secondaryDisk, code(DISK_WRITE));
+        expect(secondary, code(REQUEST).limit(3));
+        expectSilence(secondary, toNetwork);
+    }
+
+    @Test
     void lostDiskConnectionEndsPairAndOutputWaitsForWinner() throws IOException {
         enterLockstep(false);
         var frame = frames.udp(2, "held");

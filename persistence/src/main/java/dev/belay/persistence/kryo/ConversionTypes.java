@@ -11,7 +11,10 @@ import dev.belay.persistence.kryo.KryoTypes.Registry;
 import dev.belay.replica.LockstepForecast;
 import dev.belay.server.ServerQueryHandler;
 
-/** Registers the Kryo types for entering and leaving lockstep, with the class IDs 1200 to 1219. */
+/**
+ * Registers the Kryo types for entering and leaving lockstep and for reboots, with the class IDs
+ * 1200 to 1219.
+ */
 final class ConversionTypes {
     private ConversionTypes() {}
 
@@ -37,8 +40,11 @@ final class ConversionTypes {
                 since(5));
         registry.persisted(
                 1214, "vm.LockstepAbandoned/1", VmEvent.LockstepAbandoned.class, since(5));
-        registry.nested(1215, VmAction.ProbeDisk.class, since(5));
-        registry.nested(1216, VmInput.DiskResponded.class, since(5));
+        registry.nested(1215, VmAction.HoldCheckpoints.class, since(5));
+        registry.nested(1216, VmInput.CheckpointsHeld.class, since(5));
+        registry.nested(1217, VmInput.Reboot.class, since(5));
+        registry.nested(1218, VmInput.CancelReboot.class, since(5));
+        registry.persisted(1219, "vm.RebootRequested/1", VmEvent.RebootRequested.class, since(5));
         registry.derive(VmInput.SyncFailed.class, "kind", _ -> RefusalReason.Kind.OTHER);
     }
 }

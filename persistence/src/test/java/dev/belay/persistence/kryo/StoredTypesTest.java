@@ -1242,6 +1242,8 @@ class StoredTypesTest {
                 "vm.ConversionEnded/1",
                 new VmEvent.ConversionEnded(
                         TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, true),
+                "vm.RebootRequested/1",
+                new VmEvent.RebootRequested(TIMESTAMP),
                 "vm.LockstepAbandoned/1",
                 new VmEvent.LockstepAbandoned(
                         TIMESTAMP,

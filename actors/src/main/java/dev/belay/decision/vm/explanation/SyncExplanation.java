@@ -18,13 +18,19 @@ public final class SyncExplanation {
     static String describe(Syncing state, String migrationReason, ClusterView view) {
         var source = state.primary().server();
         var target = state.secondary().server();
+        if (state.vm().diskLender().isPresent() && !state.vm().shouldRun()) {
+            return "%s, or on server %s if its migration there ends in a few seconds."
+                    .formatted(
+                            VmExplanation.describePendingStop(state.vm(), state.primary()), target);
+        }
         if (state.vm().diskLender().isPresent()) {
             return "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %s"
                     .formatted(source, target, describeProgress(state, view));
         }
         if (state.precedesShutdown()) {
-            return "About to shut down on server %s. Server %s keeps its disk copy."
-                    .formatted(source, target);
+            return "%s. Server %s keeps its disk copy."
+                    .formatted(
+                            VmExplanation.describePendingStop(state.vm(), state.primary()), target);
         }
         if (state.restoresMirror()) {
             return "Running on server %s. Server %s has its disks, and is confirming its role as the mirror."

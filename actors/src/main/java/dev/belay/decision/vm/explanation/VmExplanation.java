@@ -323,7 +323,7 @@ public final class VmExplanation {
             case Placing s -> "Reserving memory on server " + s.candidate() + ".";
             case Starting s -> describeStarting(s, view);
             case Running s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
-                    "About to shut down on server %s.".formatted(s.replicaId().server());
+                    describePendingStop(s.vm(), s.replicaId()) + ".";
             case Running s -> describeRunning(s, view);
             case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
                     "Running on server %s%s. Reserving memory on server %s."
@@ -358,8 +358,8 @@ public final class VmExplanation {
                                                                     member.server() + " " + reason))
                                             .collect(joining(", ")));
             case Lockstep s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
-                    "About to shut down on server %s, once its disk has completed a write. To kill it now: belay vm stop %s --kill"
-                            .formatted(s.primary().server(), vmName(s));
+                    "%s, once it has left lockstep. To kill it now: %s"
+                            .formatted(describePendingStop(s.vm(), s.primary()), killCommand(s));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
                     (PairDisks.hasUnreadableMember(s, view)
                                     ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"
@@ -389,14 +389,11 @@ public final class VmExplanation {
             case Stopping s ->
                     s.kill()
                             ? "Force-stopping on server " + s.replicaId().server() + "."
-                            : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: %s %s --kill"
+                            : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: %s"
                                     .formatted(
                                             s.replicaId().server(),
                                             s.spec().shutdown().seconds(),
-                                            s.vm().shouldRun()
-                                                    ? "belay vm reboot"
-                                                    : "belay vm stop",
-                                            vmName(s));
+                                            killCommand(s));
             case FailingOver s when LateWrites.arePossible(s.vm()) ->
                     "Server %1$s is down, and the shared storage cannot reject writes that it may still send. The VM waits until the server returns or is confirmed to be off. If you are certain that it is powered off, confirm that once it is fenced (if you are wrong, the disk may be corrupted): 'belay server confirm-off %1$s --yes-i-checked'."
                             .formatted(s.lostReplica().server());
@@ -599,6 +596,16 @@ public final class VmExplanation {
 
     private static String formatProblemTime(Problem problem) {
         return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
+    }
+
+    static String describePendingStop(Vm vm, ReplicaId guest) {
+        return "About to %s on server %s"
+                .formatted(vm.isRebootPending() ? "reboot" : "shut down", guest.server());
+    }
+
+    private static String killCommand(Present state) {
+        return "belay vm %s %s --kill"
+                .formatted(state.vm().isMeantToRun() ? "reboot" : "stop", state.name());
     }
 
     private static String describeStandby(Vm vm) {

@@ -7,6 +7,7 @@ import dev.belay.decision.RefusalReason;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairDisks;
@@ -21,6 +22,7 @@ import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -41,6 +43,9 @@ import java.util.Optional;
  * memory has been sent, a guest never resumes on the source (safety rule 24).
  */
 final class BorrowedDisks {
+    /** Shorter than a reboot may take to begin. */
+    private static final Duration MAX_STOP_DELAY = Duration.ofSeconds(10);
+
     private BorrowedDisks() {}
 
     /**
@@ -54,13 +59,10 @@ final class BorrowedDisks {
                 ServerEligibility.refusalsReportedByServers(
                         state.vm().pairingAttempts().refusals());
         boolean canLeave =
-                PairEligibility.areAllDisksMirrored(state.vm())
-                        && usesUnhealthyComponent(state.vm(), state.replicaId(), builder.context())
-                        && (isRetry
+                (isRetry
                                 || priorRefusals.isEmpty()
                                 || state.vm().pairingAttempts().declinedCopy().isPresent())
-                        && !isUnusable(state.vm(), mirror)
-                        && migrationRefusal(state, mirror, builder.context()).isEmpty();
+                        && canEscapeTo(mirror, state.vm(), state.replicaId(), builder.view());
         return canLeave
                 ? Optional.of(
                         builder.addEvent(
@@ -74,14 +76,21 @@ final class BorrowedDisks {
                 : Optional.empty();
     }
 
+    /** Returns whether the guest uses an unhealthy component, and can move to its mirror. */
+    static boolean canEscapeTo(ReplicaId mirror, Vm vm, ReplicaId primary, ClusterView view) {
+        return PairEligibility.areAllDisksMirrored(vm)
+                && usesUnhealthyComponent(vm, primary, view)
+                && !isUnusable(vm, mirror)
+                && migrationRefusal(vm, primary, mirror, view).isEmpty();
+    }
+
     private static boolean isUnusable(Vm vm, ReplicaId mirror) {
         return vm.copyHealth().checkOf(mirror).verdict() == CopyVerdict.DAMAGED
                 || PairDisks.isDetached(vm, mirror);
     }
 
-    private static boolean usesUnhealthyComponent(
-            Vm vm, ReplicaId replicaId, VmDecisionContext context) {
-        return context.view().worstUnhealthyComponent(replicaId.server(), vm.spec()).isPresent();
+    private static boolean usesUnhealthyComponent(Vm vm, ReplicaId replicaId, ClusterView view) {
+        return view.worstUnhealthyComponent(replicaId.server(), vm.spec()).isPresent();
     }
 
     private static VmAction reserveMemoryAction(Vm vm, ReplicaId mirror) {
@@ -109,7 +118,7 @@ final class BorrowedDisks {
                                     new PlacementRefusal(
                                             refusal.server(), refusal.refusalReason(), true)));
             case VmInput.Tick _ ->
-                    usesUnhealthyComponent(state.vm(), state.replicaId(), context)
+                    usesUnhealthyComponent(state.vm(), state.replicaId(), context.view())
                                     && ServerEligibility.unavailabilityReason(
                                                     mirror.server(), context.view())
                                             .isEmpty()
@@ -263,7 +272,8 @@ final class BorrowedDisks {
         return builder.view()
                         .worstUnhealthyComponent(replicaId.server(), builder.vm().spec())
                         .isPresent()
-                ? EvacuationPolicy.departureReason(builder.vm(), replicaId, builder.view())
+                ? EvacuationPolicy.departureReason(
+                        builder.vm().withoutMigrationTarget(), replicaId, builder.view())
                 : "the VM stopped using its disk copy on server %s%s"
                         .formatted(
                                 replicaId.server(),
@@ -274,7 +284,7 @@ final class BorrowedDisks {
 
     private static VmDecisionBuilder migrateToDiskLender(
             VmDecisionBuilder builder, Running state, ReplicaId diskLender) {
-        var refusal = migrationRefusal(state, diskLender, builder.context());
+        var refusal = migrationRefusal(state.vm(), state.replicaId(), diskLender, builder.view());
         if (refusal.isPresent()) {
             var isAlreadyRecorded =
                     state.vm().pairingAttempts().refusals().equals(List.of(refusal.get()));
@@ -288,20 +298,20 @@ final class BorrowedDisks {
                 .addAction(VmPairing.prepareSecondaryAction((Syncing) builder.state()));
     }
 
+    /** An escape comes before a requested migration to another server. */
     private static Optional<PlacementRefusal> migrationRefusal(
-            Running state, ReplicaId diskLender, VmDecisionContext context) {
-        if (!state.vm().shouldRun()
-                || !ServerEligibility.canContinueWithoutPeer(context.view(), state.replicaId())
-                || !ServerEligibility.canContinueWithoutPeer(context.view(), diskLender)) {
+            Vm vm, ReplicaId primary, ReplicaId diskLender, ClusterView view) {
+        if (!vm.shouldRun()
+                || !ServerEligibility.canContinueWithoutPeer(view, primary)
+                || !ServerEligibility.canContinueWithoutPeer(view, diskLender)) {
             return Optional.of(
                     new PlacementRefusal(diskLender.server(), "currently not responding", false));
         }
-        var view = context.view();
         return PairEligibility.refusal(
-                state.vm(),
+                vm.withoutMigrationTarget(),
                 PairPurpose.MIGRATION,
                 view,
-                view.server(state.replicaId().server()).orElseThrow(),
+                view.server(primary.server()).orElseThrow(),
                 view.server(diskLender.server()).orElseThrow(),
                 List.of());
     }
@@ -345,6 +355,10 @@ final class BorrowedDisks {
                     when refusal.server().equals(diskLender.server())
                             && refusal.epoch().equals(diskLender.epoch()) ->
                     abortMigration(builder, state, refusal.refusalReason()).build();
+            case VmInput.SyncTimedOut(var epoch)
+                    when epoch.equals(diskLender.epoch()) && !state.vm().shouldRun() ->
+                    abortMigration(builder, state, RefusalReason.other("requested by the user"))
+                            .build();
             case VmInput.Tick _ when context.view().isInMaintenance(diskLender.server()) ->
                     abortMigration(builder, state, RefusalReason.maintenance(diskLender.server()))
                             .build();
@@ -370,6 +384,18 @@ final class BorrowedDisks {
                 builder, state.primary(), departureReason(builder, state.primary()), false);
         return VmSolo.goSolo(
                 builder, diskLender, state.primary(), departureReason(builder, state.primary()));
+    }
+
+    /**
+     * Lets a short migration finish before a shutdown. An abort that crosses the last of the
+     * guest's memory would power it off.
+     */
+    static VmDecisionBuilder deferStop(VmDecisionBuilder builder, Syncing beforeRequest) {
+        return beforeRequest.vm().shouldRun()
+                ? builder.addAction(
+                        new VmAction.ScheduleSyncTimeout(
+                                MAX_STOP_DELAY, beforeRequest.secondary().epoch()))
+                : builder;
     }
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */

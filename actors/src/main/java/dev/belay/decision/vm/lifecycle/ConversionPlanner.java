@@ -93,8 +93,8 @@ final class ConversionPlanner {
             return VmMirror.dropMirrorIfSafe(
                     builder, state, "its disk copy must be resynced before a guest runs on it");
         }
-        // A copy that may differ is good enough only to escape from a faulty disk.
-        return purpose == PairPurpose.MIGRATION || !mayDiffer(state.vm(), mirror)
+        // From a faulty disk, the guest only escapes, even to a copy that may differ.
+        return purpose == PairPurpose.MIGRATION || !PairDisks.mustKeepPeer(state, view)
                 ? MirrorConversion.begin(builder, primary, mirror, purpose)
                 : builder;
     }

@@ -52,8 +52,15 @@ final class MirrorConversion {
             VmDecisionBuilder builder,
             ReplicaId primary,
             ReplicaId mirror,
-            PairPurpose purpose,
+            PairPurpose wanted,
             MirrorStep step) {
+        // The primary's disk may have failed while a new mirror was synced.
+        var purpose =
+                wanted == PairPurpose.LOCKSTEP
+                                && step == MirrorStep.CONVERT
+                                && PairDisks.isFaulty(builder.vm(), primary, builder.view())
+                        ? PairPurpose.MIRROR
+                        : wanted;
         var stage =
                 purpose == PairPurpose.LOCKSTEP ? SyncStage.MEMORY : SyncStage.firstFor(purpose);
         builder.addEvent(
@@ -146,6 +153,16 @@ final class MirrorConversion {
                                     ? builder
                                     : dropMirrorIfSafe(
                                             builder, state, "its server is not responding"))
+                            .build();
+            case VmInput.Tick _
+                    when isCopying
+                            && BorrowedDisks.canEscapeTo(
+                                    mirror, state.vm(), primary, context.view()) ->
+                    abort(
+                                    builder,
+                                    state,
+                                    RefusalReason.other(
+                                            "the VM must first leave its unhealthy server"))
                             .build();
             case VmInput.Tick _ ->
                     VmPairing.reasonToAbort(state, context.view())

@@ -71,6 +71,7 @@ final class VmRequests {
                     VmDecisionBuilder.ignored("revert already requested");
             // These requests would either cancel the pending revert or be overwritten by it.
             case VmInput.Start _,
+                    VmInput.Reboot _,
                     VmInput.ChangeSpec _,
                     VmInput.ChangeOrDefer _,
                     VmInput.Rename _,
@@ -93,9 +94,9 @@ final class VmRequests {
                     RevertUndo.decide(state, new VmDecisionBuilder(context, state), undo);
             case VmInput.ChangeSpec change ->
                     VmChanges.change(state, new VmDecisionBuilder(context, state), change);
-            case VmInput.Start _ when state.vm().deleting() ->
+            case VmInput.Start _, VmInput.Reboot _ when state.vm().deleting() ->
                     conflict("VM '%s' is being deleted".formatted(name));
-            case VmInput.Start _ when state.vm().desired() == DesiredState.RUNNING ->
+            case VmInput.Start _ when state.vm().isMeantToRun() ->
                     VmDecisionBuilder.ignored("start already requested");
             case VmInput.Start _ -> start(new VmDecisionBuilder(context, state), onRecorded);
             case VmInput.StartFromOutdatedCopy start ->
@@ -104,6 +105,8 @@ final class VmRequests {
                     startFromCd(new VmDecisionBuilder(context, state), drive);
             case VmInput.Stop(var kill) ->
                     stop(state, new VmDecisionBuilder(context, state), kill, onRecorded);
+            case VmInput.Reboot(var kill) -> VmReboots.begin(state, context, kill);
+            case VmInput.CancelReboot() -> VmReboots.cancel(state, context);
             case VmInput.SetProtectionLevel(var level) ->
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
             case VmInput.BeginDiskJob(var job) -> DiskJobs.onJobStarted(state, context, job);
@@ -123,7 +126,7 @@ final class VmRequests {
         };
     }
 
-    private static Decision<VmEvent, VmAction> start(
+    static Decision<VmEvent, VmAction> start(
             VmDecisionBuilder builder, UnaryOperator<VmDecisionBuilder> onRecorded) {
         boolean wasStopped = builder.state() instanceof Stopped;
         var recorded =
@@ -176,7 +179,7 @@ final class VmRequests {
     }
 
     /**
-     * Stops the VM. If a revert is already stopping it, this only cancels the restart that would
+     * Stops the VM. If a revert or reboot is already stopping it, this cancels the start that would
      * follow.
      */
     private static Decision<VmEvent, VmAction> stop(
@@ -191,7 +194,7 @@ final class VmRequests {
                                     builder.at(), revertWithRestart.get().spec(), false))
                     .build();
         }
-        boolean isStopRequested = state.vm().desired() == DesiredState.STOPPED;
+        boolean isStopRequested = !state.vm().isMeantToRun();
         if (isStopRequested && !(kill && canEscalateToKill(state))) {
             return VmDecisionBuilder.ignored("stop already requested");
         }
@@ -217,7 +220,9 @@ final class VmRequests {
             return rejection.get();
         }
         recordStopRequest(builder, false)
-                .addEvent(new VmEvent.RevertRequested(builder.at(), revert.spec(), vm.shouldRun()));
+                .addEvent(
+                        new VmEvent.RevertRequested(
+                                builder.at(), revert.spec(), vm.isMeantToRun()));
         return beginStop(state, builder, true);
     }
 
@@ -241,7 +246,9 @@ final class VmRequests {
 
     private static VmDecisionBuilder recordStopRequest(VmDecisionBuilder builder, boolean delete) {
         var vm = builder.vm();
-        return vm.desired() == DesiredState.STOPPED && vm.deleting() == delete
+        return vm.desired() == DesiredState.STOPPED
+                        && vm.deleting() == delete
+                        && !vm.isRebootPending()
                 ? builder
                 : builder.addEvent(
                         new VmEvent.DesiredStateChanged(
@@ -281,6 +288,8 @@ final class VmRequests {
                             VmPairing.abortSync(builder, s, "requested by the user", true),
                             s.primary(),
                             true);
+            case Syncing s when s.vm().diskLender().isPresent() ->
+                    BorrowedDisks.deferStop(builder, s).build();
             // Abort the sync first. The graceful shutdown begins once the primary is standalone
             // again.
             case Syncing s ->

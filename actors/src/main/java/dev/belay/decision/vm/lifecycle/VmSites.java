@@ -201,7 +201,7 @@ final class VmSites {
                     "VM '%1$s' has pending changes, which would be lost. Reboot it at its source, or run this there: belay vm change %1$s --discard-pending"
                             .formatted(vm.spec().name()));
         }
-        boolean shouldRun = isReleasing ? last.shouldRun() : vm.shouldRun();
+        boolean shouldRun = isReleasing ? last.shouldRun() : vm.isMeantToRun();
         return stop(
                 record(
                         builder,
@@ -212,10 +212,10 @@ final class VmSites {
 
     /** A pending change could add disks that do not exist yet, so it stays pending. */
     private static Decision<VmEvent, VmAction> stop(VmDecisionBuilder builder) {
-        if (!builder.vm().shouldRun() && builder.vm().intent().revert().isEmpty()) {
+        if (!builder.vm().isMeantToRun() && builder.vm().intent().revert().isEmpty()) {
             return builder.build();
         }
-        // This also cancels a revert, which would start the VM again.
+        // This also cancels a revert or reboot, which would start the VM again.
         PendingChanges.hold(
                 builder.addEvent(
                         new VmEvent.DesiredStateChanged(

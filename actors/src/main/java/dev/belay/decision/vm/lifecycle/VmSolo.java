@@ -100,7 +100,7 @@ final class VmSolo {
                     when !state.vm().needsLockstep() || state.vm().isChangingHardware() ->
                     leaveLockstep(new VmDecisionBuilder(context, state), state).build();
             case VmInput.Tick _ -> evacuateIfNeeded(state, context);
-            case VmInput.DiskResponded(var replicaId)
+            case VmInput.CheckpointsHeld(var replicaId)
                     when replicaId.equals(state.primary())
                             && (!state.vm().needsLockstep()
                                     || shouldGiveUpSecondary(state, context))
@@ -286,7 +286,7 @@ final class VmSolo {
     /** The secondary's disks stay a mirror, if they may, until another server has a copy. */
     private static VmDecisionBuilder giveUpSecondary(Lockstep state, VmDecisionContext context) {
         return ConversionPlanner.canSecondaryBecomeMirror(state, context.view())
-                ? convertOnceDiskResponds(new VmDecisionBuilder(context, state), state)
+                ? convertBetweenCheckpoints(new VmDecisionBuilder(context, state), state)
                 : plannedFailover(
                         state,
                         context,
@@ -378,7 +378,7 @@ final class VmSolo {
         // The builder has the state after any stop request.
         if (builder.state() instanceof Lockstep current
                 && ConversionPlanner.canSecondaryBecomeMirror(current, builder.view())) {
-            return convertOnceDiskResponds(builder, state);
+            return convertBetweenCheckpoints(builder, state);
         }
         var selected = selectWinner(builder.context(), state);
         if (selected.isPresent()
@@ -405,17 +405,14 @@ final class VmSolo {
     }
 
     /**
-     * A write that fails or hangs during the conversion ends the guest, whereas in lockstep the
-     * secondary takes over. A guest that still runs on a dead or full disk is not writing.
+     * A checkpoint does not survive a failed or hung write. Until the last one has ended, the
+     * secondary must therefore be able to take over.
      */
-    private static VmDecisionBuilder convertOnceDiskResponds(
+    private static VmDecisionBuilder convertBetweenCheckpoints(
             VmDecisionBuilder builder, Lockstep state) {
-        if (!PairDisks.mustKeepPeer(state, builder.view())) {
-            return builder.addAction(new VmAction.ProbeDisk(state.primary()));
-        }
         return PairDisks.onlyHangs(state.vm(), state.primary(), builder.view())
                 ? builder
-                : becomeMirrored(builder, state);
+                : builder.addAction(new VmAction.HoldCheckpoints(state.primary()));
     }
 
     private static VmDecisionBuilder becomeMirrored(VmDecisionBuilder builder, Lockstep state) {

@@ -68,16 +68,21 @@ public final class VmStateMachine {
         return switch (state) {
             case Absent s -> whenAbsent(s, context, input);
             case Present s ->
-                    VmSolo.recordTerminatedLosers(
+                    VmReboots.startIfDue(
                             s,
                             context,
-                            input,
-                            Optional.of(input)
-                                    .filter(VmInput.Tick.class::isInstance)
-                                    .flatMap(_ ->
-                                            DamagedCopies.onTick(s, context)
-                                                    .or(() -> HotplugSteps.beginIfDue(s, context)))
-                                    .orElseGet(() -> whenPresent(s, context, input)));
+                            VmSolo.recordTerminatedLosers(
+                                    s,
+                                    context,
+                                    input,
+                                    Optional.of(input)
+                                            .filter(VmInput.Tick.class::isInstance)
+                                            .flatMap(_ ->
+                                                    DamagedCopies.onTick(s, context)
+                                                            .or(() ->
+                                                                    HotplugSteps.beginIfDue(
+                                                                            s, context)))
+                                            .orElseGet(() -> whenPresent(s, context, input))));
         };
     }
 
@@ -165,7 +170,7 @@ public final class VmStateMachine {
                     VmInput.GuestCheckSeen _,
                     VmInput.DiskFailed _,
                     VmInput.DiskStalled _,
-                    VmInput.DiskResponded _,
+                    VmInput.CheckpointsHeld _,
                     VmInput.ServerLost _,
                     VmInput.FenceProved _,
                     VmInput.BackOffElapsed _,

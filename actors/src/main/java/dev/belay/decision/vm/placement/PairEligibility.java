@@ -173,13 +173,12 @@ public final class PairEligibility {
 
     /**
      * If a migration to a specific server was requested, rules out every other server, except as a
-     * mirror. A guest on its mirror's disks must go there first.
+     * mirror.
      */
     private static Optional<PlacementRefusal> wrongTargetRefusal(
             Vm vm, PairPurpose purpose, ServerView server) {
         return vm.migrationTarget()
                 .filter(target -> purpose != PairPurpose.MIRROR && !target.equals(server.name()))
-                .filter(_ -> vm.diskLender().isEmpty())
                 .map(target ->
                         new PlacementRefusal(
                                 server.name(), "the VM is migrating to server " + target, false));

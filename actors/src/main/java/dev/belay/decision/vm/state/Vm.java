@@ -103,6 +103,7 @@ public record Vm(
      * @param migrationTarget the server to migrate to; cleared when the VM arrives there or stops
      * @param resizingDisks whether the running replica may still have to enlarge its disks to the
      *     sizes in {@code spec}
+     * @param rebooting whether a start follows as soon as the requested stop has begun
      */
     @RecordBuilder
     public record Intent(
@@ -111,14 +112,15 @@ public record Vm(
             boolean deleting,
             @Since(2) @WireName("place") Optional<ServerName> migrationTarget,
             @Since(3) @WireName("growing") boolean resizingDisks,
-            @Since(3) Optional<Revert> revert)
+            @Since(3) Optional<Revert> revert,
+            @Since(5) boolean rebooting)
             implements VmIntentBuilder.With {
         public Intent(
                 VmSpec spec,
                 DesiredState desired,
                 boolean deleting,
                 Optional<ServerName> migrationTarget) {
-            this(spec, desired, deleting, migrationTarget, false, Optional.empty());
+            this(spec, desired, deleting, migrationTarget, false, Optional.empty(), false);
         }
     }
 
@@ -355,6 +357,18 @@ public record Vm(
         return desired() == DesiredState.RUNNING && !deleting();
     }
 
+    /** Returns whether a reboot was requested, and the guest's shutdown has yet to begin. */
+    public boolean isRebootPending() {
+        return intent.rebooting();
+    }
+
+    /** Like {@link #shouldRun}, but also true during a stop that a start follows. */
+    public boolean isMeantToRun() {
+        return shouldRun()
+                || isRebootPending()
+                || intent.revert().filter(Revert::startAfterRevert).isPresent();
+    }
+
     /** Returns whether another site owns the VM. */
     public boolean isStandby() {
         return replication.filter(known -> !known.role().isOwner()).isPresent();
@@ -383,6 +397,10 @@ public record Vm(
 
     Vm withResizingDisks(boolean resizingDisks) {
         return withIntent(intent.withResizingDisks(resizingDisks));
+    }
+
+    public Vm withoutMigrationTarget() {
+        return withMigrationTarget(Optional.empty());
     }
 
     Vm withMigrationTarget(Optional<ServerName> migrationTarget) {
@@ -449,7 +467,8 @@ public record Vm(
                         deleting,
                         Optional.empty(),
                         isResizingDisks(),
-                        Optional.empty()));
+                        Optional.empty(),
+                        false));
     }
 
     // --- Epoch, failures and failovers ---

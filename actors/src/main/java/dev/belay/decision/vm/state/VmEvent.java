@@ -93,6 +93,9 @@ public sealed interface VmEvent extends JournalEvent {
     record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting)
             implements VmEvent {}
 
+    /** The requested stop is part of a reboot. The next {@link DesiredStateChanged} ends that. */
+    record RebootRequested(Instant at) implements VmEvent {}
+
     /** A migration to the given server was requested. An empty target withdraws the request. */
     @WireName("MoveAsked")
     record MigrationRequested(Instant at, Optional<ServerName> to) implements VmEvent {}

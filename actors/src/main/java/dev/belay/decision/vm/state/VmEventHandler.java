@@ -144,12 +144,10 @@ public final class VmEventHandler {
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
                 // A start that only cancels a postponed stop leaves the guest running.
                 boolean isRestart =
-                        desired == DesiredState.RUNNING
-                                && (state instanceof Stopping
-                                        || state instanceof FailingOver
-                                        || state instanceof Stopped);
+                        desired == DesiredState.RUNNING && state.isGuestStoppingOrDown();
                 var updatedVm =
-                        vm.withDesiredState(desired, deleting)
+                        (isRestart ? vm.withPairingAttempts(0, List.of()) : vm)
+                                .withDesiredState(desired, deleting)
                                 .withProblem(Optional.empty())
                                 .withPendingChangeDue(isRestart);
                 yield state instanceof Stopped && desired == DesiredState.RUNNING
@@ -173,6 +171,8 @@ public final class VmEventHandler {
                     state instanceof Pairing pairing
                             ? new Running(vm.withLevel(level), pairing.replicaId())
                             : withVm(state, vm.withLevel(level));
+            case VmEvent.RebootRequested _ ->
+                    withVm(state, vm.withIntent(vm.intent().withRebooting(true)));
             case VmEvent.RevertRequested(_, var spec, var startAfterRevert) ->
                     withVm(
                             state,

@@ -50,6 +50,13 @@ public sealed interface VmState {
         default VmName name() {
             return spec().name();
         }
+
+        /** Returns whether a start request would now restart the guest, and not cancel its stop. */
+        default boolean isGuestStoppingOrDown() {
+            return this instanceof Stopping
+                    || this instanceof Stopped
+                    || this instanceof FailingOver;
+        }
     }
 
     /** The VM is stopped, as the user requested. */

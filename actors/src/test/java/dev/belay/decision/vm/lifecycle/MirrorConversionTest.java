@@ -19,16 +19,22 @@ import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks what the operator sees of a conversion. The explorer checks its safety. */
 class MirrorConversionTest {
     private static final VmDecisionContext CONTEXT =
             new VmDecisionContext(NOW, "alpha", Samples.BOTH_SERVERS_UP.view(), List.of(), true);
     private static final VmInput RAISE = new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM);
+    private static final Component FULL_DISK =
+            new Component(
+                    Component.Kind.DISK, "/srv", Component.Health.FAILED, Component.DISK_FULL);
     private static final String RATES =
             "the guest wrote 300 MB/s of memory, and the link carried 12 MB/s";
 
@@ -38,11 +44,27 @@ class MirrorConversionTest {
         apply(CONTEXT, input);
     }
 
-    private void apply(VmDecisionContext context, VmInput input) {
+    private List<VmAction> apply(VmDecisionContext context, VmInput input) {
         if (VmStateMachine.decide(state, context, input)
                 instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
             state = Samples.applyEvents(state, accepted.events());
+            return accepted.actions();
         }
+        return List.of();
+    }
+
+    /** Returns a cluster of three servers, in which the VM's server has the given components. */
+    private static VmDecisionContext withThirdServer(Component... components) {
+        var view =
+                Samples.context(
+                                CONTEXT.view()
+                                        .server(ALPHA)
+                                        .orElseThrow()
+                                        .withComponents(List.of(components)),
+                                CONTEXT.view().server(BETA).orElseThrow(),
+                                Samples.upServer(Samples.GAMMA, Samples.INCARNATION_1, 8192))
+                        .view();
+        return new VmDecisionContext(NOW, "alpha", view, List.of(), true);
     }
 
     private Vm vm() {
@@ -142,22 +164,17 @@ class MirrorConversionTest {
     }
 
     @Test
-    void secondaryThatMustLeaveBecomesAMirrorOnceThePrimarysDiskResponds() {
+    void secondaryThatMustLeaveBecomesAMirrorBetweenCheckpoints() {
         apply(RAISE);
         apply(new VmInput.ConversionConfirmed(vm().epoch()));
-        var view =
-                Samples.context(
-                                CONTEXT.view().server(ALPHA).orElseThrow(),
-                                CONTEXT.view().server(BETA).orElseThrow(),
-                                Samples.upServer(Samples.GAMMA, Samples.INCARNATION_1, 8192))
-                        .view();
-        var context = new VmDecisionContext(NOW, "alpha", view, List.of(), true);
+        var context = withThirdServer();
 
         apply(context, new VmInput.Migrate(Samples.GAMMA));
-        apply(context, new VmInput.Tick());
+        assertThat(apply(context, new VmInput.Tick()))
+                .containsExactly(new VmAction.HoldCheckpoints(ALPHA_REPLICA));
         assertThat(state).isInstanceOf(VmState.Lockstep.class);
 
-        apply(context, new VmInput.DiskResponded(ALPHA_REPLICA));
+        apply(context, new VmInput.CheckpointsHeld(ALPHA_REPLICA));
         assertThat(state).isInstanceOf(VmState.Syncing.class);
     }
 
@@ -166,9 +183,76 @@ class MirrorConversionTest {
         apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
         apply(new VmInput.Tick());
 
-        apply(new VmInput.Stop(false));
+        assertThat(apply(CONTEXT, new VmInput.Stop(false)))
+                .singleElement()
+                .isInstanceOf(VmAction.ScheduleSyncTimeout.class);
+        assertThat(explanation()).startsWith("About to shut down on server alpha, or on");
+        apply(new VmInput.SyncTimedOut(BETA_REPLICA.epoch()));
 
         assertThat(explanation()).startsWith("About to shut down on server alpha.");
+    }
+
+    @Test
+    void stopThatMeetsTheEndOfAnEscapeShutsTheGuestDownCleanly() {
+        apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
+        apply(new VmInput.Tick());
+
+        apply(new VmInput.Stop(false));
+        apply(new VmInput.Tick());
+        apply(new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA));
+
+        assertThat(apply(CONTEXT, new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of())))
+                .contains(new VmAction.StopReplica(BETA_REPLICA, false));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void escapeComesBeforeAMigrationToAThirdServer(boolean hasCopyBegun) {
+        var failing = withThirdServer(FULL_DISK);
+        apply(withThirdServer(), new VmInput.Migrate(Samples.GAMMA));
+        if (hasCopyBegun) {
+            apply(withThirdServer(), new VmInput.Tick());
+            apply(failing, new VmInput.Tick());
+            apply(failing, new VmInput.ConversionConfirmed(vm().epoch()));
+            apply(failing, new VmInput.BackOffElapsed(vm().epoch()));
+        } else {
+            apply(failing, new VmInput.Tick());
+        }
+
+        apply(failing, new VmInput.Reserved(BETA, Samples.INCARNATION_1, BETA_REPLICA.epoch()));
+        apply(failing, new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA));
+
+        assertThat(vm().failover().orElseThrow().cause()).contains("no free space");
+        assertThat(vm().migrationTarget()).contains(Samples.GAMMA);
+    }
+
+    @Test
+    void guestThatCannotLeaveAFaultyDiskDoesNotEnterLockstepThere() {
+        var failing = withThirdServer(FULL_DISK);
+        apply(failing, RAISE);
+        apply(failing, new VmInput.Tick());
+        apply(
+                failing,
+                new VmInput.ReservationRefused(
+                        BETA, BETA_REPLICA.epoch(), RefusalReason.other("busy")));
+        assertThat(state).isInstanceOf(VmState.Running.class);
+
+        assertThat(
+                        ConversionPlanner.retry(
+                                        new VmDecisionBuilder(failing, state),
+                                        (VmState.Running) state)
+                                .state())
+                .isEqualTo(state);
+        assertThat(
+                        ((VmState.Syncing)
+                                        MirrorConversion.begin(
+                                                        new VmDecisionBuilder(failing, state),
+                                                        ALPHA_REPLICA,
+                                                        BETA_REPLICA,
+                                                        PairPurpose.LOCKSTEP)
+                                                .state())
+                                .restoresMirror())
+                .isTrue();
     }
 
     @Test

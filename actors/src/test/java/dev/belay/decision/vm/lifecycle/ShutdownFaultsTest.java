@@ -27,7 +27,7 @@ class ShutdownFaultsTest {
     private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO");
     private static final VmInput MIRROR_LOST =
             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write failed");
-    private static final VmInput DISK_RESPONDED = new VmInput.DiskResponded(ALPHA_REPLICA);
+    private static final VmInput CHECKPOINTS_HELD = new VmInput.CheckpointsHeld(ALPHA_REPLICA);
     private static final VmInput STOPPED =
             new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.STOPPED, "stopped on request");
 
@@ -133,7 +133,7 @@ class ShutdownFaultsTest {
     void silentSecondaryDoesNotHoldUpAStop() {
         enterLockstep();
         apply(STOP);
-        apply(DISK_RESPONDED);
+        apply(CHECKPOINTS_HELD);
         view = view.withServer(view.server(BETA).orElseThrow().withReachable(false));
 
         assertThat(apply(new VmInput.Tick()))
@@ -141,13 +141,13 @@ class ShutdownFaultsTest {
     }
 
     @Test
-    void secondaryCanTakeOverUntilThePrimarysDiskHasResponded() {
-        var probe = new VmAction.ProbeDisk(ALPHA_REPLICA);
+    void secondaryCanTakeOverUntilTheLastCheckpointHasEnded() {
+        var hold = new VmAction.HoldCheckpoints(ALPHA_REPLICA);
         enterLockstep();
-        assertThat(apply(DISK_RESPONDED)).as("a reply to a canceled request").isEmpty();
+        assertThat(apply(CHECKPOINTS_HELD)).as("a reply to a canceled request").isEmpty();
 
-        assertThat(apply(STOP)).containsExactly(probe);
-        assertThat(apply(new VmInput.Tick())).containsExactly(probe);
+        assertThat(apply(STOP)).containsExactly(hold);
+        assertThat(apply(new VmInput.Tick())).containsExactly(hold);
         assertThat(VmExplanation.of(state, view)).startsWith("About to shut down");
 
         assertThat(apply(new VmInput.ReplicaHung(ALPHA_REPLICA, VmInput.ReplicaHung.DISK_STALLED)))
@@ -196,7 +196,7 @@ class ShutdownFaultsTest {
         enterLockstep();
 
         apply(STOP);
-        apply(DISK_RESPONDED);
+        apply(CHECKPOINTS_HELD);
         apply(new VmInput.Tick());
         assertThat(VmExplanation.stateName(state)).isEqualTo("GoingSolo");
         assertThat(VmExplanation.of(state, view)).startsWith("About to shut down on server alpha");

@@ -44,6 +44,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.ProtectionLevel;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -91,10 +92,13 @@ class PairDisksTest {
     }
 
     private static VmState.Syncing leavingLockstep() {
-        var context = converting(HEALTHY_ALPHA, HEALTHY_BETA);
-        var probing = stateAfter(CONVERTED, context, TO_COMPONENT);
         return (VmState.Syncing)
-                stateAfter(probing, context, new VmInput.DiskResponded(ALPHA_REPLICA));
+                afterLastCheckpoint(converting(HEALTHY_ALPHA, HEALTHY_BETA), TO_COMPONENT);
+    }
+
+    private static VmState afterLastCheckpoint(VmDecisionContext context, VmInput cause) {
+        var holding = stateAfter(CONVERTED, context, cause);
+        return stateAfter(holding, context, new VmInput.CheckpointsHeld(ALPHA_REPLICA));
     }
 
     private static Present withDetached(VmState state, ReplicaId replica) {
@@ -313,7 +317,7 @@ class PairDisksTest {
     void pairThatBeganAsMirrorKeepsTheCopyOnTheWorkingDisk() {
         var context = converting(FAILED_ALPHA, BETA_IN_MAINTENANCE);
 
-        assertThat(stateAfter(CONVERTED, context, TO_COMPONENT))
+        assertThat(afterLastCheckpoint(context, TO_COMPONENT))
                 .isInstanceOfSatisfying(
                         VmState.Syncing.class,
                         s -> {
@@ -431,7 +435,7 @@ class PairDisksTest {
                             assertThat(s.outgoingMirror()).contains(BETA_REPLICA);
                         });
         assertThat(stateAfter(LOCKSTEP, full, TICK)).isInstanceOf(GoingSolo.class);
-        var restoring = (Present) stateAfter(CONVERTED, full, TICK);
+        var restoring = (Present) afterLastCheckpoint(full, TICK);
         var mirrored =
                 (VmState.Running)
                         stateAfter(
