@@ -105,7 +105,7 @@ final class NodeConcerns {
                             Urgency.NONE,
                             "Server %s is in maintenance mode",
                             describeBlockedEvacuation(view, vms)
-                                    + "When you are done, run: belay server activate "
+                                    + "When you are done, unless the server entered this mode by itself to shut down, run: belay server activate "
                                     + name,
                             currentView ->
                                     withServerChanged(
@@ -138,7 +138,7 @@ final class NodeConcerns {
                     addStatusCause(
                             Urgency.SOON,
                             "Server %s is down",
-                            "Repair and start the server. It will rejoin automatically.",
+                            "Repair the server if it has failed, and start it. It will rejoin automatically.",
                             this::withNodeRecovered);
             case ABSENT ->
                     addStatusCause(

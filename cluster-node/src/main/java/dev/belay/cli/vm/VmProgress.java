@@ -47,6 +47,7 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
             }
             firstEpoch = Math.min(firstEpoch, response.body().path("epoch").asLong(0));
             if (!targetStates.contains("Stopped")) {
+                requireNotStopped(response);
                 requireUsableCopy(response, firstEpoch);
             }
             var elapsed = startedAt.elapsed();
@@ -76,6 +77,17 @@ record VmProgress(Session session, String vmName, WaitLimit waitLimit) {
                                 + vmName);
             }
             Thread.sleep(POLL_INTERVAL);
+        }
+    }
+
+    /** A VM that is off stays so, for example because a stop has replaced the request. */
+    private void requireNotStopped(Response response) {
+        var vm = VmStatus.of(response.body());
+        if (vm.state().equals("Stopped") && response.isUpToDate()) {
+            throw new CliException(
+                    "VM '%s' is stopped, and will not start by itself. %s"
+                            .formatted(vmName, vm.explanation()),
+                    "To see who stopped it: belay activity");
         }
     }
 

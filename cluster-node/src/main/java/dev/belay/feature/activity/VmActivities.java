@@ -131,11 +131,7 @@ final class VmActivities {
                         isKill ? Goal.POWER_OFF : Goal.STOP,
                         Optional.empty());
             }
-            case "Reboot" ->
-                    begin(
-                            activity(commit, (isKill(commit) ? "Reset " : "Reboot ") + name),
-                            Goal.RUN,
-                            Optional.empty());
+            case "Reboot" -> describeReboot(commit, before);
             case "CancelReboot" ->
                     cancelUnfinished(name, "The guest did not start shutting down in time.");
             case "Delete" -> begin(activity(commit, "Delete " + name), Goal.STOP, Optional.empty());
@@ -239,6 +235,19 @@ final class VmActivities {
             unfinished.remove(commit.entityName());
         }
         begin(activity, Goal.RUN, Optional.empty());
+    }
+
+    private void describeReboot(Commit commit, Present before) {
+        var activity =
+                activity(commit, (isKill(commit) ? "Reset " : "Reboot ") + commit.entityName());
+        boolean isRebooting =
+                before.vm().isRebootPending()
+                        || (before instanceof VmState.Stopping && before.vm().shouldRun());
+        if (isRebooting && !isKill(commit)) {
+            entries.put(activity.withResult(TaskState.DONE, "It was rebooting already."));
+        } else {
+            begin(activity, Goal.RUN, Optional.empty());
+        }
     }
 
     private void describeMigration(Commit commit) {

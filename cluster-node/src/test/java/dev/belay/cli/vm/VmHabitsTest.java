@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.belay.cli.TestCli;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.FakeCluster;
 import dev.belay.http.TestNode;
 import dev.belay.model.VmName;
@@ -14,13 +15,16 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.NicModel;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.Slots;
+import dev.belay.os.Await;
 import dev.belay.spec.FieldChange;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -44,6 +48,24 @@ class VmHabitsTest {
 
     private Vm web() {
         return node.cluster.vms().getFirst().vm();
+    }
+
+    @Test
+    void waitForARebootEndsOnceAStopHasReplacedIt() {
+        var guest = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
+        node.cluster.shouldExecuteActions = false;
+        var exitCode = CompletableFuture.supplyAsync(() -> cli.run("vm reboot web --wait"));
+        assertThat(
+                        Await.until(
+                                Duration.ofMinutes(1),
+                                () -> node.cluster.vms().getFirst() instanceof VmState.Stopping))
+                .isTrue();
+
+        node.cluster.deliver(guest.vm(), new VmInput.Stop(false));
+        node.cluster.deliver(guest.vm(), new VmInput.ReplicaGone(guest, VmInput.Cause.STOPPED, ""));
+
+        assertThat(exitCode).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(1);
+        assertThat(cli.err()).contains("will not start by itself");
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.cli.TestCli;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.FakeCluster;
@@ -20,6 +21,8 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ActivityLogTest {
     private static final VmName WEB = new VmName("web");
@@ -82,8 +85,10 @@ class ActivityLogTest {
         assertThat(log("?by=Belay")).hasSize(1);
     }
 
-    @Test
-    void rebootIsOneOperationThatRunsUntilVmIsUp() {
+    @ParameterizedTest
+    @ValueSource(ints = {ClusterVersion.OLDEST, ClusterVersion.NEWEST})
+    void rebootIsOneOperationThatRunsUntilVmIsUp(int clusterVersion) {
+        node.cluster.clusterVersion = clusterVersion;
         node.cluster.shouldExecuteActions = false;
         var replica = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
         cli.output("vm reboot web");
@@ -92,6 +97,19 @@ class ActivityLogTest {
         node.cluster.shouldExecuteActions = true;
         node.cluster.deliver(WEB, new VmInput.ReplicaGone(replica, VmInput.Cause.STOPPED, ""));
         assertThat(log("")).hasSize(2).last().isEqualTo("user: Reboot web: DONE Running on alpha.");
+    }
+
+    @Test
+    void secondRebootDoesNotCancelTheFirst() {
+        node.cluster.clusterVersion = ClusterVersion.NEWEST;
+        node.cluster.shouldExecuteActions = false;
+        cli.output("vm reboot web");
+        cli.output("vm reboot web");
+
+        assertThat(log(""))
+                .endsWith(
+                        "user: Reboot web: RUNNING",
+                        "user: Reboot web: DONE It was rebooting already.");
     }
 
     @Test

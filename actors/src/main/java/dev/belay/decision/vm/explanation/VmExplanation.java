@@ -38,6 +38,7 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
+import dev.belay.model.spec.ProtectionLevel;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
@@ -373,6 +374,10 @@ public final class VmExplanation {
                                             .filter(_ -> PairDisks.peerFault(s, view).isEmpty())
                                             .map(" "::concat)
                                             .orElse(""));
+            case Lockstep s
+                    when s.spec().level() != ProtectionLevel.SYSTEM && s.vm().jobs().isEmpty() ->
+                    "Running on server %s, and about to leave lockstep with server %s."
+                            .formatted(s.primary().server(), s.secondary().server());
             case Lockstep s ->
                     "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
                             .formatted(

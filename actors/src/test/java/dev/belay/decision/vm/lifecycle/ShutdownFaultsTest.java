@@ -160,6 +160,7 @@ class ShutdownFaultsTest {
     void levelChangeLeavesAHungPrimaryToTheTakeover() {
         enterLockstep();
         apply(new VmInput.SetProtectionLevel(ProtectionLevel.COMPONENT));
+        assertThat(VmExplanation.of(state, view)).contains("about to leave lockstep");
         hangDiskOfAlpha();
 
         assertThat(apply(new VmInput.Tick())).isEmpty();
