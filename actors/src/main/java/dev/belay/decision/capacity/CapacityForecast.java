@@ -10,6 +10,7 @@ import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.PairPurpose;
@@ -56,8 +57,8 @@ public final class CapacityForecast {
         return new CapacityForecast(view)
                 .forecast(
                         vms.stream()
-                                .filter(state ->
-                                        state.vm().shouldRun() || state.vm().isRebootPending())
+                                .map(VmEventHandler::ignoringReboot)
+                                .filter(state -> state.vm().shouldRun())
                                 .sorted(Comparator.comparing(state -> state.name().value()))
                                 .toList());
     }

@@ -134,6 +134,7 @@ public final class FailureForecaster {
     private static List<VmForecast> pausedVmForecasts(
             List<Present> vms, ObservedNode node, ObservedCluster cluster) {
         return vms.stream()
+                .map(VmEventHandler::ignoringReboot)
                 .filter(vmState -> vmState.vm().shouldRun())
                 .filter(vmState -> !runsWithoutQuorum(vmState, node, cluster))
                 .map(vmState ->
@@ -174,6 +175,7 @@ public final class FailureForecaster {
 
     private List<VmForecast> forecastAffectedVms() {
         return cluster.vms().stream()
+                .map(VmEventHandler::ignoringReboot)
                 .filter(vmState -> vmState.vm().shouldRun() && isAffected(vmState))
                 .sorted(VmSimulation.PLACEMENT_ORDER)
                 .map(this::forecastVm)

@@ -44,7 +44,7 @@ import java.util.Optional;
  */
 final class BorrowedDisks {
     /** Shorter than a reboot may take to begin. */
-    private static final Duration MAX_STOP_DELAY = Duration.ofSeconds(10);
+    private static final Duration MAX_STOP_DELAY = Duration.ofSeconds(5);
 
     private BorrowedDisks() {}
 
@@ -387,15 +387,14 @@ final class BorrowedDisks {
     }
 
     /**
-     * Lets a short migration finish before a shutdown. An abort that crosses the last of the
+     * A shutdown waits briefly for the migration, because an abort that crosses the last of the
      * guest's memory would power it off.
      */
-    static VmDecisionBuilder deferStop(VmDecisionBuilder builder, Syncing beforeRequest) {
-        return beforeRequest.vm().shouldRun()
-                ? builder.addAction(
-                        new VmAction.ScheduleSyncTimeout(
-                                MAX_STOP_DELAY, beforeRequest.secondary().epoch()))
-                : builder;
+    static Optional<VmAction> limitStopDelay(Syncing state) {
+        return state.vm()
+                .diskLender()
+                .filter(_ -> !state.vm().shouldRun())
+                .map(lender -> new VmAction.ScheduleSyncTimeout(MAX_STOP_DELAY, lender.epoch()));
     }
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */

@@ -51,6 +51,8 @@ final class ShutdownFaults {
     private static boolean reportsLostCopy(VmInput input, ClusterView view) {
         return switch (input) {
             case VmInput.PeerLost _, VmInput.DiskFailed _, VmInput.ReplicaHung _ -> true;
+            // The guest stays paused for good, so it cannot shut down.
+            case VmInput.GuestMemorySent _ -> true;
             case VmInput.DiskStalled(var replica, _) ->
                     PairDisks.failedDisk(replica.server(), view).isPresent();
             default -> false;

@@ -288,8 +288,8 @@ final class VmRequests {
                             VmPairing.abortSync(builder, s, "requested by the user", true),
                             s.primary(),
                             true);
-            case Syncing s when s.vm().diskLender().isPresent() ->
-                    BorrowedDisks.deferStop(builder, s).build();
+            // See BorrowedDisks.limitStopDelay.
+            case Syncing s when s.vm().diskLender().isPresent() -> builder.build();
             // Abort the sync first. The graceful shutdown begins once the primary is standalone
             // again.
             case Syncing s ->

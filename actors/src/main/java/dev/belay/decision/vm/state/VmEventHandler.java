@@ -570,6 +570,13 @@ public final class VmEventHandler {
                 List.of());
     }
 
+    /** Returns the state without a pending reboot, whose VM needs the same servers afterward. */
+    public static Present ignoringReboot(Present state) {
+        return state.vm().isRebootPending()
+                ? withVm(state, state.vm().withDesiredState(DesiredState.RUNNING, false))
+                : state;
+    }
+
     private static ReplicaId requireRunningReplica(Present state, VmEvent event) {
         return switch (state) {
             case Running s -> s.replicaId();

@@ -183,13 +183,18 @@ class MirrorConversionTest {
         apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
         apply(new VmInput.Tick());
 
-        assertThat(apply(CONTEXT, new VmInput.Stop(false)))
-                .singleElement()
-                .isInstanceOf(VmAction.ScheduleSyncTimeout.class);
+        apply(new VmInput.Stop(false));
+        assertThat(VmPendingActions.pendingActions(state, CONTEXT::view))
+                .hasAtLeastOneElementOfType(VmAction.ScheduleSyncTimeout.class);
         assertThat(explanation()).startsWith("About to shut down on server alpha, or on");
         apply(new VmInput.SyncTimedOut(BETA_REPLICA.epoch()));
 
         assertThat(explanation()).startsWith("About to shut down on server alpha.");
+
+        apply(new VmInput.Tick());
+        assertThat(apply(CONTEXT, new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA)))
+                .as("a guest that can no longer shut down")
+                .contains(new VmAction.StopReplica(ALPHA_REPLICA, true));
     }
 
     @Test

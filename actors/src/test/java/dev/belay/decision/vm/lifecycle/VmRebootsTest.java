@@ -11,6 +11,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
@@ -60,6 +61,11 @@ class VmRebootsTest {
         assertThat(VmExplanation.of(state, CONTEXT.view()))
                 .startsWith("About to reboot")
                 .endsWith("belay vm reboot web --kill");
+    }
+
+    @Test
+    void forecastsStillCountOnLockstep() {
+        assertThat(VmEventHandler.ignoringReboot(state).vm().needsLockstep()).isTrue();
     }
 
     @Test
