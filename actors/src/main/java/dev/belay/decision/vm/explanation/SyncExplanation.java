@@ -4,15 +4,22 @@ import dev.belay.decision.MirrorStep;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.ReplicaId;
 import java.util.Optional;
 
 /** Describes a copy of a VM's disks or memory to the operator. */
 public final class SyncExplanation {
     private SyncExplanation() {}
+
+    static String describePendingStop(Vm vm, ReplicaId guest) {
+        return "About to %s on server %s"
+                .formatted(vm.isRebootPending() ? "reboot" : "shut down", guest.server());
+    }
 
     /** {@code migrationReason} is a clause that follows the source server's name. */
     static String describe(Syncing state, String migrationReason, ClusterView view) {
@@ -20,8 +27,7 @@ public final class SyncExplanation {
         var target = state.secondary().server();
         if (state.vm().diskLender().isPresent() && !state.vm().shouldRun()) {
             return "%s, or on server %s if its migration there ends in a few seconds."
-                    .formatted(
-                            VmExplanation.describePendingStop(state.vm(), state.primary()), target);
+                    .formatted(describePendingStop(state.vm(), state.primary()), target);
         }
         if (state.vm().diskLender().isPresent()) {
             return "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %s"
@@ -29,8 +35,7 @@ public final class SyncExplanation {
         }
         if (state.precedesShutdown()) {
             return "%s. Server %s keeps its disk copy."
-                    .formatted(
-                            VmExplanation.describePendingStop(state.vm(), state.primary()), target);
+                    .formatted(describePendingStop(state.vm(), state.primary()), target);
         }
         if (state.restoresMirror()) {
             return "Running on server %s. Server %s has its disks, and is confirming its role as the mirror."

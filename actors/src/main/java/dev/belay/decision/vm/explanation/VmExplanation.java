@@ -324,7 +324,7 @@ public final class VmExplanation {
             case Placing s -> "Reserving memory on server " + s.candidate() + ".";
             case Starting s -> describeStarting(s, view);
             case Running s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
-                    describePendingStop(s.vm(), s.replicaId()) + ".";
+                    SyncExplanation.describePendingStop(s.vm(), s.replicaId()) + ".";
             case Running s -> describeRunning(s, view);
             case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
                     "Running on server %s%s. Reserving memory on server %s."
@@ -360,7 +360,9 @@ public final class VmExplanation {
                                             .collect(joining(", ")));
             case Lockstep s when !s.vm().shouldRun() && s.vm().jobs().isEmpty() ->
                     "%s, once it has left lockstep. To kill it now: %s"
-                            .formatted(describePendingStop(s.vm(), s.primary()), killCommand(s));
+                            .formatted(
+                                    SyncExplanation.describePendingStop(s.vm(), s.primary()),
+                                    killCommand(s));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
                     (PairDisks.hasUnreadableMember(s, view)
                                     ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"
@@ -603,14 +605,9 @@ public final class VmExplanation {
         return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
     }
 
-    static String describePendingStop(Vm vm, ReplicaId guest) {
-        return "About to %s on server %s"
-                .formatted(vm.isRebootPending() ? "reboot" : "shut down", guest.server());
-    }
-
     private static String killCommand(Present state) {
-        return "belay vm %s %s --kill"
-                .formatted(state.vm().isMeantToRun() ? "reboot" : "stop", state.name());
+        return (state.vm().isMeantToRun() ? "belay vm reboot %s --kill" : "belay vm stop %s --kill")
+                .formatted(state.name());
     }
 
     private static String describeStandby(Vm vm) {

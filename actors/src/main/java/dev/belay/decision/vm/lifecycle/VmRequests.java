@@ -105,8 +105,10 @@ final class VmRequests {
                     startFromCd(new VmDecisionBuilder(context, state), drive);
             case VmInput.Stop(var kill) ->
                     stop(state, new VmDecisionBuilder(context, state), kill, onRecorded);
-            case VmInput.Reboot(var kill) -> VmReboots.begin(state, context, kill);
-            case VmInput.CancelReboot() -> VmReboots.cancel(state, context);
+            case VmInput.Reboot(var kill) -> reboot(state, context, kill);
+            case VmInput.CancelReboot() when state.vm().isRebootPending() ->
+                    start(new VmDecisionBuilder(context, state), onRecorded);
+            case VmInput.CancelReboot() -> VmDecisionBuilder.ignored("no reboot is pending");
             case VmInput.SetProtectionLevel(var level) ->
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
             case VmInput.BeginDiskJob(var job) -> DiskJobs.onJobStarted(state, context, job);
@@ -200,6 +202,21 @@ final class VmRequests {
         }
         return beginStop(
                 state, onRecorded.apply(recordStopRequest(builder, state.vm().deleting())), kill);
+    }
+
+    /** {@link VmReboots} adds the start. */
+    private static Decision<VmEvent, VmAction> reboot(
+            Present state, VmDecisionContext context, boolean kill) {
+        if (state instanceof Stopped) {
+            return conflict(
+                    "VM '%1$s' is stopped. Start it: belay vm start %1$s".formatted(state.name()));
+        }
+        var builder = new VmDecisionBuilder(context, state);
+        if (decide(state, context, new VmInput.Stop(kill))
+                instanceof Decision.Accepted<VmEvent, VmAction> stop) {
+            builder.addAll(stop);
+        }
+        return builder.addEvent(new VmEvent.RebootRequested(context.at())).build();
     }
 
     private static Decision<VmEvent, VmAction> revert(
