@@ -238,7 +238,7 @@ class FaultyDiskStatusTest {
                                 HUNG_DISK.getFirst().onProbation(Duration.ofSeconds(30))))
                 .startsWith("the disk holding /srv was faulty")
                 .contains("healthy after 30 s without a fault. The fault was: not responding");
-        assertThat(HUNG_DISK.getFirst().onProbation(Duration.ofSeconds(960)).reason())
+        assertThat(HUNG_DISK.getFirst().onProbation(Duration.ofMinutes(16)).reason())
                 .contains("after 16 minutes");
     }
 
