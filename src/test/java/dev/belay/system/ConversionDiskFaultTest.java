@@ -164,11 +164,14 @@ class ConversionDiskFaultTest {
                         .findFirst()
                         .orElseThrow();
         try {
+            // If a checkpoint got stuck, the secondary would take over instead of the conversion.
+            endCheckpoints(name);
+            var process = ProcessHandle.of(qemu.pid()).orElseThrow();
             LockstepVmDriver.signal(qemu.pid(), "STOP");
             new MirroredVmDriver(cluster, name, guest).setProtectionLevel("component");
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> isBlockedInConversion(cluster, name, primary));
-            LockstepVmDriver.signal(qemu.pid(), "KILL");
+            process.destroyForcibly();
 
             cluster.awaitField(name, "protection", "^PROTECTED$");
             assertThat(cluster.belay("events " + name).lines())
