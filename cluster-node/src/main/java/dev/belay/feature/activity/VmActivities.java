@@ -243,7 +243,8 @@ final class VmActivities {
         boolean isRebooting =
                 before.vm().isRebootPending()
                         || (before instanceof VmState.Stopping && before.vm().shouldRun());
-        if (isRebooting && !isKill(commit)) {
+        // A restart that Belay began has no entry yet that follows it.
+        if (isRebooting && !isKill(commit) && unfinished.containsKey(commit.entityName())) {
             entries.put(activity.withResult(TaskState.DONE, "It was rebooting already."));
         } else {
             begin(activity, Goal.RUN, Optional.empty());
