@@ -166,12 +166,11 @@ class ConversionDiskFaultTest {
         try {
             // If a checkpoint got stuck, the secondary would take over instead of the conversion.
             endCheckpoints(name);
-            var process = ProcessHandle.of(qemu.pid()).orElseThrow();
             LockstepVmDriver.signal(qemu.pid(), "STOP");
             new MirroredVmDriver(cluster, name, guest).setProtectionLevel("component");
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> isBlockedInConversion(cluster, name, primary));
-            process.destroyForcibly();
+            LockstepVmDriver.signal(qemu.pid(), "KILL");
 
             cluster.awaitField(name, "protection", "^PROTECTED$");
             assertThat(cluster.belay("events " + name).lines())
