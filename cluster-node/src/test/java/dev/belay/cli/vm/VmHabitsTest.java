@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.cli.TestCli;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -29,6 +30,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests commands as users of other products type them. */
 class VmHabitsTest {
@@ -50,16 +53,23 @@ class VmHabitsTest {
         return node.cluster.vms().getFirst().vm();
     }
 
-    @Test
-    void waitForARebootEndsOnceAStopHasReplacedIt() {
+    private boolean isRebooting() {
+        return node.cluster.vms().getFirst() instanceof VmState.Stopping state
+                && state.vm().shouldRun();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {ClusterVersion.OLDEST, ClusterVersion.NEWEST})
+    void waitForARebootEndsOnceAStopHasReplacedIt(int clusterVersion) {
+        node.cluster.clusterVersion = clusterVersion;
         var guest = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
         node.cluster.shouldExecuteActions = false;
-        var exitCode = CompletableFuture.supplyAsync(() -> cli.run("vm reboot web --wait"));
-        assertThat(
-                        Await.until(
-                                Duration.ofMinutes(1),
-                                () -> node.cluster.vms().getFirst() instanceof VmState.Stopping))
-                .isTrue();
+        var exitCode =
+                CompletableFuture.supplyAsync(
+                        () -> cli.run("vm reboot web --wait"), Thread::startVirtualThread);
+        // Before the update is final, a reboot is a stop and a start. A stop between the two comes
+        // before the reboot, and does not replace it.
+        assertThat(Await.until(Duration.ofMinutes(1), this::isRebooting)).isTrue();
 
         node.cluster.deliver(guest.vm(), new VmInput.Stop(false));
         node.cluster.deliver(guest.vm(), new VmInput.ReplicaGone(guest, VmInput.Cause.STOPPED, ""));
