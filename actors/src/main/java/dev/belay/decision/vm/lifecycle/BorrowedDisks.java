@@ -350,18 +350,21 @@ final class BorrowedDisks {
                     VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, diskLender));
             case VmInput.SyncFailed(var primary, var secondary, var reason, var kind)
                     when primary.equals(state.primary()) && secondary.equals(diskLender) ->
-                    abortMigration(builder, state, new RefusalReason(reason, kind)).build();
+                    abortMigration(
+                                    builder,
+                                    state,
+                                    reasonToCancel(state, context.view())
+                                            .orElse(new RefusalReason(reason, kind)))
+                            .build();
             case VmInput.ReservationRefused refusal
                     when refusal.server().equals(diskLender.server())
                             && refusal.epoch().equals(diskLender.epoch()) ->
                     abortMigration(builder, state, refusal.refusalReason()).build();
             case VmInput.SyncTimedOut(var epoch)
                     when epoch.equals(diskLender.epoch()) && !state.vm().shouldRun() ->
-                    abortMigration(builder, state, RefusalReason.other("requested by the user"))
-                            .build();
+                    cancelMigration(builder, state).build();
             case VmInput.Tick _ when context.view().isInMaintenance(diskLender.server()) ->
-                    abortMigration(builder, state, RefusalReason.maintenance(diskLender.server()))
-                            .build();
+                    cancelMigration(builder, state).build();
             case VmInput.Tick _, VmInput.BackOffElapsed _ ->
                     VmDecisionBuilder.ignored("migrating to server " + diskLender.server());
             default -> handleAsRunning(state, context, input);
@@ -386,10 +389,30 @@ final class BorrowedDisks {
                 builder, diskLender, state.primary(), departureReason(builder, state.primary()));
     }
 
+    private static Optional<RefusalReason> reasonToCancel(Syncing state, ClusterView view) {
+        var target = state.secondary().server();
+        if (view.isInMaintenance(target)) {
+            return Optional.of(RefusalReason.maintenance(target));
+        }
+        return state.vm().shouldRun()
+                ? Optional.empty()
+                : Optional.of(RefusalReason.other("requested by the user"));
+    }
+
     /**
-     * A shutdown waits briefly for the migration, because an abort that crosses the last of the
-     * guest's memory would power it off.
+     * Asks the source to stop migrating. It replies with {@code SyncFailed}, or with {@code
+     * GuestMemorySent} if it is too late. An abort that did not wait for the reply could end the
+     * only process that can still run the guest (safety rule 24).
      */
+    private static VmDecisionBuilder cancelMigration(VmDecisionBuilder builder, Syncing state) {
+        // Without the target, the migration may never begin, and the source would never reply.
+        return ServerEligibility.canContinueWithoutPeer(builder.view(), state.secondary())
+                ? builder.addAction(new VmAction.BorrowDisks(state.primary(), state.secondary()))
+                : abortMigration(
+                        builder, state, reasonToCancel(state, builder.view()).orElseThrow());
+    }
+
+    /** A shutdown waits briefly for the migration, which takes the guest off a faulty server. */
     static Optional<VmAction> limitStopDelay(Syncing state) {
         return state.vm()
                 .diskLender()

@@ -188,6 +188,7 @@ class MirrorConversionTest {
                 .hasAtLeastOneElementOfType(VmAction.ScheduleSyncTimeout.class);
         assertThat(explanation()).startsWith("About to shut down on server alpha, or on");
         apply(new VmInput.SyncTimedOut(BETA_REPLICA.epoch()));
+        apply(new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "aborted"));
 
         assertThat(explanation()).startsWith("About to shut down on server alpha.");
 

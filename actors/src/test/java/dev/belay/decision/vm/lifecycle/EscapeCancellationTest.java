@@ -1,0 +1,104 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Cancels the migration of a guest that follows its disks, which may be too late (rule 24). */
+class EscapeCancellationTest {
+    private static final VmAction CANCEL = new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmInput CANCELED =
+            new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "aborted");
+    private static final VmInput TOO_LATE =
+            new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmInput STOP_DELAY_ENDED = new VmInput.SyncTimedOut(BETA_REPLICA.epoch());
+
+    private VmDecisionContext context = Samples.BOTH_SERVERS_UP;
+    private VmState state = Samples.runningWithMirror();
+
+    private List<VmAction> apply(VmInput input) {
+        if (VmStateMachine.decide(state, context, input)
+                instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
+            state = Samples.applyEvents(state, accepted.events());
+            return accepted.actions();
+        }
+        return List.of();
+    }
+
+    @BeforeEach
+    void beginEscape() {
+        apply(new VmInput.DiskFailed(ALPHA_REPLICA, "data", "EIO"));
+        apply(new VmInput.Tick());
+        assertThat(state).isInstanceOf(VmState.Syncing.class);
+    }
+
+    private void cancelForStop() {
+        apply(new VmInput.Stop(false));
+        assertThat(apply(STOP_DELAY_ENDED)).containsExactly(CANCEL);
+    }
+
+    private void cancelForMaintenance() {
+        context =
+                Samples.context(
+                        context.view().server(ALPHA).orElseThrow(),
+                        Samples.serverInMaintenance(BETA, BETA_REPLICA.incarnation(), false));
+        assertThat(apply(new VmInput.Tick())).containsExactly(CANCEL);
+    }
+
+    @Test
+    void guestShutsDownOnTheSourceAfterACancellation() {
+        cancelForStop();
+        apply(CANCELED);
+
+        assertThat(apply(new VmInput.Tick()))
+                .contains(new VmAction.StopReplica(ALPHA_REPLICA, false));
+    }
+
+    @Test
+    void guestShutsDownOnTheTargetIfTheCancellationIsTooLate() {
+        cancelForStop();
+        apply(TOO_LATE);
+
+        assertThat(apply(new VmInput.SoloStarted(BETA_REPLICA, ALPHA_REPLICA, List.of())))
+                .contains(new VmAction.StopReplica(BETA_REPLICA, false));
+    }
+
+    @Test
+    void stopDoesNotWaitForAnUnresponsiveTarget() {
+        apply(new VmInput.Stop(false));
+        context = Samples.context(context.view().server(ALPHA).orElseThrow());
+        apply(STOP_DELAY_ENDED);
+
+        assertThat(state).isNotInstanceOf(VmState.Syncing.class);
+    }
+
+    @Test
+    void maintenanceIsTheRecordedReasonOfItsCancellation() {
+        cancelForMaintenance();
+        apply(CANCELED);
+
+        assertThat(((VmState.Running) state).vm().pairingAttempts().refusals())
+                .singleElement()
+                .asString()
+                .contains("maintenance");
+    }
+
+    @Test
+    void guestContinuesOnTheTargetIfMaintenanceBeginsTooLate() {
+        cancelForMaintenance();
+
+        assertThat(apply(TOO_LATE)).contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+    }
+}
