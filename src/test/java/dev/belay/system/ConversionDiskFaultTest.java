@@ -101,6 +101,28 @@ class ConversionDiskFaultTest {
         }
     }
 
+    /** Whichever the cluster learns of first, the request or the error, the guest keeps running. */
+    @Test
+    void guestLeavesLockstepWhileItsDiskReturnsErrors() throws IOException {
+        var cluster = new ClusterDriver(LAB.lab());
+        var name = "failing";
+        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
+        cluster.awaitField(name, "state", "Lockstep");
+        var driver = new MirroredVmDriver(cluster, name, guest);
+        var faulty = cluster.serverOf(name);
+        try {
+            driver.assertUninterrupted(() -> {
+                driver.postAction("/protect?level=component");
+                cluster.lab().injectFault(faulty, ComponentFault.DISK_ERROR);
+                cluster.awaitField(name, "primary", cluster.otherServer(faulty));
+                cluster.awaitField(name, "state", "Running");
+            });
+        } finally {
+            cluster.repair(faulty);
+            cluster.deleteVm(name);
+        }
+    }
+
     private static void endCheckpoints(String name) {
         var process =
                 LAB.lab().qemuProcesses(name).stream()

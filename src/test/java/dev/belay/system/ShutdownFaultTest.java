@@ -111,6 +111,10 @@ class ShutdownFaultTest {
         cluster.awaitField(VM_NAME, "protection", "^PROTECTED$");
         cluster.awaitReachable(vm.guest());
         assertThat(vm.guest().diskLineCount()).isEqualTo(2);
+        assertThat(vm.guest().runShell("dmesg | grep EXT4-fs"))
+                .as("the boot after the guest's own shutdown")
+                .contains("mounted filesystem")
+                .doesNotContain("recovery");
     }
 
     /** In lockstep, a hang takes seconds to detect, so the stop arrives first. */

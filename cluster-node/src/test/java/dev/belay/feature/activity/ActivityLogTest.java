@@ -113,6 +113,20 @@ class ActivityLogTest {
     }
 
     @Test
+    void rebootDuringARestartByBelayRunsUntilVmIsUp() {
+        node.cluster.clusterVersion = ClusterVersion.NEWEST;
+        node.cluster.shouldExecuteActions = false;
+        var replica = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
+        node.cluster.deliver(WEB, new VmInput.GuestPanicked(replica));
+        cli.output("vm reboot web");
+        assertThat(log("")).contains("user: Reboot web: RUNNING");
+
+        node.cluster.shouldExecuteActions = true;
+        node.cluster.deliver(WEB, new VmInput.ReplicaGone(replica, VmInput.Cause.STOPPED, ""));
+        assertThat(log("")).contains("user: Reboot web: DONE Running on alpha.");
+    }
+
+    @Test
     void failoverIsBelaysOperation() {
         node.cluster.failOverFromAlpha(WEB);
 

@@ -2,6 +2,7 @@ package dev.belay.qemu.relay;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.lockstep.RelayProcess;
 import java.io.Closeable;
 import java.io.IOException;
@@ -153,6 +154,20 @@ class RelayTest {
         send(secondary, code(LOADED));
 
         assertThat(read(control, 1).get()).as("the checkpoint count").isEqualTo((byte) '1');
+    }
+
+    @Test
+    void holdDelaysTheNextCheckpointUntilItExpires() throws IOException {
+        enterLockstep(false);
+        send(primary, code(REQUEST));
+        expect(secondary, code(REQUEST).limit(3));
+        var beforeHold = TimeMark.now();
+        assertThat(relay.holdCheckpoints()).isTrue();
+
+        send(primaryOutput, frames.udp(2, "waits"));
+
+        expect(secondary, code(REQUEST).position(3));
+        assertThat(beforeHold.elapsed()).isGreaterThan(Duration.ofSeconds(1));
     }
 
     @Test

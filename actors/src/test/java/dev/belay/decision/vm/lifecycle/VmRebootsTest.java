@@ -1,6 +1,9 @@
 package dev.belay.decision.vm.lifecycle;
 
+import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.GAMMA;
 import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,10 +11,13 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.capacity.CapacityForecast;
+import dev.belay.decision.capacity.CapacityForecast.Shortfall;
+import dev.belay.decision.status.ObservedClusterBuilder;
 import dev.belay.decision.status.VmCondition;
+import dev.belay.decision.status.VmForecast;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.VmEvent;
-import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
@@ -64,8 +70,27 @@ class VmRebootsTest {
     }
 
     @Test
-    void forecastsStillCountOnLockstep() {
-        assertThat(VmEventHandler.ignoringReboot(state).vm().needsLockstep()).isTrue();
+    void whatIfStillCountsOnLockstep() {
+        var cluster = new ObservedClusterBuilder().withVms(state);
+        assertThat(cluster.forecastLossOf(ALPHA).vmForecasts())
+                .extracting(VmForecast::outcome)
+                .containsExactly(VmForecast.Outcome.TAKEN_OVER);
+
+        assertThat(cluster.withFencedServer(GAMMA).forecastLossOf(BETA).vmForecasts())
+                .as("without quorum")
+                .extracting(VmForecast::vm)
+                .containsExactly(state.name());
+    }
+
+    @Test
+    void capacityForecastStillCountsBothInstances() {
+        var cluster = new ObservedClusterBuilder().build().view();
+        var large = ObservedClusterBuilder.sharedDiskVm("large", GAMMA, 8000, 0);
+
+        assertThat(CapacityForecast.shortfalls(cluster, List.of(large))).isEmpty();
+        assertThat(CapacityForecast.shortfalls(cluster, List.of(large, state)))
+                .extracting(Shortfall::vm)
+                .containsExactly(large.name());
     }
 
     @Test
