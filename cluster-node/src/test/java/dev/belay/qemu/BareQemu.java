@@ -6,15 +6,14 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
+import dev.belay.qemu.qmp.NoOpListener;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.Stream;
-import tools.jackson.databind.JsonNode;
 
 /** Starts a real QEMU without a guest OS, and connects to its QMP control socket. */
 public final class BareQemu implements AutoCloseable {
@@ -70,17 +69,5 @@ public final class BareQemu implements AutoCloseable {
     public void close() {
         client.close();
         process.destroyForcibly().onExit().join();
-    }
-
-    private static final class NoOpListener implements QmpListener {
-        @Override
-        public void onEvent(String name, JsonNode data) {
-            // The tests do not use events.
-        }
-
-        @Override
-        public void onClose(String reason) {
-            // Expected, because QEMU is killed after the test.
-        }
     }
 }

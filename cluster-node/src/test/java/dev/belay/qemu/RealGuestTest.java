@@ -12,8 +12,8 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.GuestProblem;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.qmp.NoOpListener;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
@@ -31,7 +31,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import tools.jackson.databind.JsonNode;
 
 /**
  * Tests how a real guest shuts down and how it survives a full disk. These tests need root and the
@@ -176,14 +175,6 @@ class RealGuestTest {
         assertThat(Tool.run(TIMEOUT, List.of(command)).isSuccess())
                 .as(String.join(" ", command))
                 .isTrue();
-    }
-
-    private static final class NoOpListener implements QmpListener {
-        @Override
-        public void onEvent(String name, JsonNode data) {}
-
-        @Override
-        public void onClose(String reason) {}
     }
 
     private static void fillFileSystem(Path fillerFile) throws IOException {

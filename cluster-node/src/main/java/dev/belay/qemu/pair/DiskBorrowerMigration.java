@@ -76,9 +76,16 @@ public final class DiskBorrowerMigration {
         }
     }
 
-    /** Checks the run state, because QEMU's migration status may refer to an earlier migration. */
-    private static boolean isMigrated(PairQmp qmp) {
-        return qmp.runState().equals("postmigrate");
+    /**
+     * The migration status alone may refer to an earlier migration. The run state alone is not
+     * enough either, because QEMU changes it only after it has reported completion.
+     */
+    static boolean isMigrated(PairQmp qmp) {
+        return switch (qmp.runState()) {
+            case "postmigrate" -> true;
+            case "finish-migrate" -> qmp.migrationStatus().equals("completed");
+            default -> false;
+        };
     }
 
     /**
@@ -104,16 +111,9 @@ public final class DiskBorrowerMigration {
 
     /**
      * Resumes a guest that was paused by a disk failure, or by a migration that an earlier node
-     * process began. Throws if the guest has already migrated.
+     * process began. Does nothing if the guest has already migrated, which the sync reports.
      */
     static void resume(PairMember member) {
-        if (!cancelAndResume(member)) {
-            throw new HypervisorException(
-                    member.replica().replicaId()
-                            + " has already been migrated to "
-                            + member.state().peer()
-                            + ".",
-                    true);
-        }
+        var _ = cancelAndResume(member);
     }
 }

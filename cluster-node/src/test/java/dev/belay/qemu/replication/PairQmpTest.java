@@ -6,8 +6,8 @@ import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
+import dev.belay.qemu.qmp.NoOpListener;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
 import dev.belay.qemu.qmp.ScriptedQmpServer;
 import java.nio.file.Path;
@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import tools.jackson.databind.JsonNode;
 
 class PairQmpTest {
     private static final ReplicaId REPLICA_ID =
@@ -68,13 +67,5 @@ class PairQmpTest {
     private static String yankRequest(int id, String connections) {
         return "{\"sent\":{\"exec-oob\":\"yank\",\"id\":%d,\"arguments\":{\"instances\":[%s]}}}"
                 .formatted(id, connections);
-    }
-
-    private static final class NoOpListener implements QmpListener {
-        @Override
-        public void onEvent(String name, JsonNode data) {}
-
-        @Override
-        public void onClose(String reason) {}
     }
 }
