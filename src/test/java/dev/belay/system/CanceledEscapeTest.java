@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.lab.ComponentFault;
 import dev.belay.programs.MemoryLoad;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -14,11 +15,15 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Cancels the slow migration of a guest that follows its disks (safety rule 24). */
 @Tag("disks")
 class CanceledEscapeTest {
-    private static final String VM_NAME = "escaping";
+    private static final AtomicInteger VM_COUNT = new AtomicInteger();
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
+    /** Events outlive a VM, so each test has a name of its own. */
+    private final String name = "escaping" + VM_COUNT.incrementAndGet();
+
     private GuestClient guest;
     private MemoryLoad load;
     private String source;
@@ -29,17 +34,17 @@ class CanceledEscapeTest {
         var lab = cluster.lab();
         guest =
                 new GuestClient(
-                        lab.createVm(VM_NAME, address -> MemoryLoad.spec(VM_NAME, address, 320))
+                        lab.createVm(name, address -> MemoryLoad.spec(name, address, 320))
                                 .address());
-        new MirroredVmDriver(cluster, VM_NAME, guest).awaitMirrored();
-        source = cluster.serverOf(VM_NAME);
+        new MirroredVmDriver(cluster, name, guest).awaitMirrored();
+        source = cluster.serverOf(name);
         target = cluster.otherServer(source);
         load = new MemoryLoad(guest.address(), 160);
         // The memory then takes about a minute.
         lab.limitBandwidth(source, 30);
         lab.injectFault(source, ComponentFault.DISK_ERROR);
         assertThat(guest.appendLineToDisk("line")).isPresent();
-        cluster.awaitField(VM_NAME, "explanation", "[1-9][0-9]? ?%");
+        cluster.awaitField(name, "explanation", "[1-9][0-9]? ?%");
     }
 
     @AfterEach
@@ -47,19 +52,19 @@ class CanceledEscapeTest {
         load.close();
         cluster.lab().healNetwork(source);
         cluster.repair(source);
-        cluster.deleteVm(VM_NAME);
+        cluster.deleteVm(name);
     }
 
     @Test
     void guestShutsDownWithoutWaitingForItsMigration() throws IOException {
-        cluster.belay("vm stop " + VM_NAME);
+        cluster.belay("vm stop --wait " + name);
 
-        assertThat(cluster.vm(VM_NAME).path("explanation").asString())
+        assertThat(cluster.vm(name).path("explanation").asString())
                 .startsWith("Stopped as requested");
-        assertThat(cluster.belay("events " + VM_NAME))
+        assertThat(cluster.belay("events " + name))
                 .contains("PairAborted")
                 .doesNotContain("FailoverBegan");
-        cluster.belay("vm start " + VM_NAME);
+        cluster.belay("vm start --wait " + name);
         cluster.awaitReachable(guest);
         assertThat(guest.diskLineCount()).isEqualTo(1);
     }
@@ -69,15 +74,15 @@ class CanceledEscapeTest {
         var bootId = guest.bootId();
         cluster.postServerAction(target, "/maintenance");
         try {
-            cluster.awaitField(VM_NAME, "state", "Running");
-            assertThat(cluster.serverOf(VM_NAME)).isEqualTo(source);
+            cluster.awaitField(name, "state", "Running");
+            assertThat(cluster.serverOf(name)).isEqualTo(source);
             assertThat(guest.appendLineToDisk("line")).isPresent();
             cluster.lab().healNetwork(source);
         } finally {
             cluster.postServerAction(target, "/activate");
         }
 
-        cluster.awaitField(VM_NAME, "primary", target);
+        cluster.awaitField(name, "primary", target);
         assertThat(load.isMemoryIntact()).isTrue();
         assertThat(guest.bootId()).isEqualTo(bootId);
     }

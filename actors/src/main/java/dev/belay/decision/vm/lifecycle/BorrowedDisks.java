@@ -46,6 +46,9 @@ final class BorrowedDisks {
     /** Shorter than a reboot may take to begin. */
     private static final Duration MAX_STOP_DELAY = Duration.ofSeconds(5);
 
+    private static final RefusalReason TARGET_NOT_RESPONDING =
+            RefusalReason.other("the target server is not responding");
+
     private BorrowedDisks() {}
 
     /**
@@ -322,9 +325,13 @@ final class BorrowedDisks {
         return switch (input) {
             case VmInput.SecondaryReady(var secondary, var address)
                     when secondary.equals(diskLender)
-                            && address.purpose() == PairPurpose.MIGRATION ->
-                    VmDecisionBuilder.actionOnly(
-                            new VmAction.StartSync(state.primary(), diskLender, address));
+                            && address.purpose() == PairPurpose.MIGRATION -> {
+                // This report repeats, so only the source knows whether the migration has begun.
+                builder.addAction(new VmAction.StartSync(state.primary(), diskLender, address));
+                yield context.view().isInMaintenance(diskLender.server())
+                        ? cancelMigration(builder, state).build()
+                        : builder.build();
+            }
             case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
                     when primary.equals(state.primary())
                             && secondary.equals(diskLender)
@@ -356,10 +363,13 @@ final class BorrowedDisks {
                                     reasonToCancel(state, context.view())
                                             .orElse(new RefusalReason(reason, kind)))
                             .build();
+            // A suspect server also refuses to renew a reservation, at any stage of the migration.
             case VmInput.ReservationRefused refusal
                     when refusal.server().equals(diskLender.server())
                             && refusal.epoch().equals(diskLender.epoch()) ->
-                    abortMigration(builder, state, refusal.refusalReason()).build();
+                    refusal.refusalReason().kind() == RefusalReason.Kind.OTHER
+                            ? cancelMigration(builder, state).build()
+                            : abortMigration(builder, state, refusal.refusalReason()).build();
             case VmInput.SyncTimedOut(var epoch)
                     when epoch.equals(diskLender.epoch()) && !state.vm().shouldRun() ->
                     cancelMigration(builder, state).build();
@@ -375,10 +385,7 @@ final class BorrowedDisks {
             VmDecisionBuilder builder, Syncing state, ReplicaId diskLender) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), diskLender)) {
             return restartAfterDiskLenderLoss(
-                    abortMigration(
-                            builder,
-                            state,
-                            RefusalReason.other("the target server is not responding")),
+                    abortMigration(builder, state, TARGET_NOT_RESPONDING),
                     state.primary(),
                     diskLender,
                     "currently not responding");
@@ -394,22 +401,21 @@ final class BorrowedDisks {
         if (view.isInMaintenance(target)) {
             return Optional.of(RefusalReason.maintenance(target));
         }
+        if (!ServerEligibility.canContinueWithoutPeer(view, state.secondary())) {
+            return Optional.of(TARGET_NOT_RESPONDING);
+        }
         return state.vm().shouldRun()
                 ? Optional.empty()
                 : Optional.of(RefusalReason.other("requested by the user"));
     }
 
     /**
-     * Asks the source to stop migrating. It replies with {@code SyncFailed}, or with {@code
-     * GuestMemorySent} if it is too late. An abort that did not wait for the reply could end the
-     * only process that can still run the guest (safety rule 24).
+     * Asks the source to stop migrating. If it has begun, it replies with {@code SyncFailed}, or
+     * with {@code GuestMemorySent} if it is too late. An abort that did not wait for the reply
+     * could end the only process that can still run the guest (safety rule 24).
      */
     private static VmDecisionBuilder cancelMigration(VmDecisionBuilder builder, Syncing state) {
-        // Without the target, the migration may never begin, and the source would never reply.
-        return ServerEligibility.canContinueWithoutPeer(builder.view(), state.secondary())
-                ? builder.addAction(new VmAction.BorrowDisks(state.primary(), state.secondary()))
-                : abortMigration(
-                        builder, state, reasonToCancel(state, builder.view()).orElseThrow());
+        return builder.addAction(new VmAction.BorrowDisks(state.primary(), state.secondary()));
     }
 
     /** A shutdown waits briefly for the migration, which takes the guest off a faulty server. */

@@ -7,6 +7,7 @@ import static dev.belay.decision.Samples.BETA_REPLICA;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
+import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
@@ -76,12 +77,33 @@ class EscapeCancellationTest {
     }
 
     @Test
-    void stopDoesNotWaitForAnUnresponsiveTarget() {
-        apply(new VmInput.Stop(false));
-        context = Samples.context(context.view().server(ALPHA).orElseThrow());
-        apply(STOP_DELAY_ENDED);
+    void guestContinuesOnATargetThatWasBrieflySuspect() {
+        var healthy = context;
+        context =
+                Samples.context(
+                        context.view().server(ALPHA).orElseThrow(),
+                        Samples.unreachableServer(BETA, BETA_REPLICA.incarnation(), false));
+        var refusal =
+                new VmInput.ReservationRefused(
+                        BETA,
+                        BETA_REPLICA.epoch(),
+                        RefusalReason.other("currently not responding"));
+        assertThat(apply(refusal)).containsExactly(CANCEL);
+        cancelForStop();
+        assertThat(apply(TOO_LATE)).isEmpty();
 
-        assertThat(state).isNotInstanceOf(VmState.Syncing.class);
+        context = healthy;
+        assertThat(apply(TOO_LATE)).contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+    }
+
+    @Test
+    void migrationThatBeginsDuringMaintenanceIsCanceledAtOnce() {
+        cancelForMaintenance();
+        var address = Samples.MIGRATION_ADDRESS;
+
+        assertThat(apply(new VmInput.SecondaryReady(BETA_REPLICA, address)))
+                .containsExactly(
+                        new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, address), CANCEL);
     }
 
     @Test
