@@ -62,7 +62,7 @@ class CanceledEscapeTest {
         assertThat(cluster.vm(name).path("explanation").asString())
                 .startsWith("Stopped as requested");
         assertThat(cluster.belay("events " + name))
-                .contains("PairAborted")
+                .containsPattern("PairEnded .* why=requested by the user")
                 .doesNotContain("FailoverBegan");
         cluster.belay("vm start --wait " + name);
         cluster.awaitReachable(guest);
