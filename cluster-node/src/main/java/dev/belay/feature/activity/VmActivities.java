@@ -317,17 +317,20 @@ final class VmActivities {
                 to.equals(report.from())
                         ? "Restart %s on %s".formatted(name, to)
                         : "Fail over %s from %s to %s".formatted(name, report.from(), to);
-        return withOutcome(activity(commit, text), report);
+        // A live migration may have come first, and is not part of the duration.
+        var timedPart = before instanceof VmState.GoingSolo ? "The switchover" : "It";
+        return withOutcome(activity(commit, text), timedPart, report);
     }
 
-    private static Activity withOutcome(Activity activity, Failover report) {
+    private static Activity withOutcome(Activity activity, String timedPart, Failover report) {
         var cause = ReplyAwaiter.asSentence("Cause: " + report.cause());
         double seconds = report.duration().orElse(Duration.ZERO).toMillis() / 1000.0;
         return report.awaitsGuest()
                 ? activity.withResult(TaskState.RUNNING, BOOTING + cause)
                 : activity.withResult(
                         TaskState.DONE,
-                        String.format(Locale.ROOT, "It took %.1f s. %s", seconds, cause));
+                        String.format(
+                                Locale.ROOT, "%s took %.1f s. %s", timedPart, seconds, cause));
     }
 
     /** Completes the entry of a failover that has waited for the guest's health check. */
@@ -356,7 +359,7 @@ final class VmActivities {
                 .findFirst()
                 .map(entry ->
                         hasPassed
-                                ? withOutcome(entry, report.withGuestPassed(commit.at()))
+                                ? withOutcome(entry, "It", report.withGuestPassed(commit.at()))
                                 : entry.withResult(
                                         hasFailed ? TaskState.FAILED : TaskState.CANCELED,
                                         entry.detail()
