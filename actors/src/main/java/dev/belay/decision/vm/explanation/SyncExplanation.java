@@ -26,7 +26,7 @@ public final class SyncExplanation {
         var source = state.primary().server();
         var target = state.secondary().server();
         if (state.vm().diskLender().isPresent() && !state.vm().shouldRun()) {
-            return "%s, or on server %s if its migration there ends in a few seconds."
+            return "%s, or on server %s if it is too late to cancel its migration there."
                     .formatted(describePendingStop(state.vm(), state.primary()), target);
         }
         if (state.vm().diskLender().isPresent()) {

@@ -22,7 +22,6 @@ import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -43,9 +42,6 @@ import java.util.Optional;
  * memory has been sent, a guest never resumes on the source (safety rule 24).
  */
 final class BorrowedDisks {
-    /** Shorter than a reboot may take to begin. */
-    private static final Duration MAX_STOP_DELAY = Duration.ofSeconds(5);
-
     private static final RefusalReason TARGET_NOT_RESPONDING =
             RefusalReason.other("the target server is not responding");
 
@@ -328,7 +324,7 @@ final class BorrowedDisks {
                             && address.purpose() == PairPurpose.MIGRATION -> {
                 // This report repeats, so only the source knows whether the migration has begun.
                 builder.addAction(new VmAction.StartSync(state.primary(), diskLender, address));
-                yield context.view().isInMaintenance(diskLender.server())
+                yield isUnwanted(state, context.view())
                         ? cancelMigration(builder, state).build()
                         : builder.build();
             }
@@ -370,10 +366,7 @@ final class BorrowedDisks {
                     refusal.refusalReason().kind() == RefusalReason.Kind.OTHER
                             ? cancelMigration(builder, state).build()
                             : abortMigration(builder, state, refusal.refusalReason()).build();
-            case VmInput.SyncTimedOut(var epoch)
-                    when epoch.equals(diskLender.epoch()) && !state.vm().shouldRun() ->
-                    cancelMigration(builder, state).build();
-            case VmInput.Tick _ when context.view().isInMaintenance(diskLender.server()) ->
+            case VmInput.Tick _ when isUnwanted(state, context.view()) ->
                     cancelMigration(builder, state).build();
             case VmInput.Tick _, VmInput.BackOffElapsed _ ->
                     VmDecisionBuilder.ignored("migrating to server " + diskLender.server());
@@ -396,6 +389,10 @@ final class BorrowedDisks {
                 builder, diskLender, state.primary(), departureReason(builder, state.primary()));
     }
 
+    private static boolean isUnwanted(Syncing state, ClusterView view) {
+        return !state.vm().shouldRun() || view.isInMaintenance(state.secondary().server());
+    }
+
     private static Optional<RefusalReason> reasonToCancel(Syncing state, ClusterView view) {
         var target = state.secondary().server();
         if (view.isInMaintenance(target)) {
@@ -414,16 +411,8 @@ final class BorrowedDisks {
      * with {@code GuestMemorySent} if it is too late. An abort that did not wait for the reply
      * could end the only process that can still run the guest (safety rule 24).
      */
-    private static VmDecisionBuilder cancelMigration(VmDecisionBuilder builder, Syncing state) {
+    static VmDecisionBuilder cancelMigration(VmDecisionBuilder builder, Syncing state) {
         return builder.addAction(new VmAction.BorrowDisks(state.primary(), state.secondary()));
-    }
-
-    /** A shutdown waits briefly for the migration, which takes the guest off a faulty server. */
-    static Optional<VmAction> limitStopDelay(Syncing state) {
-        return state.vm()
-                .diskLender()
-                .filter(_ -> !state.vm().shouldRun())
-                .map(lender -> new VmAction.ScheduleSyncTimeout(MAX_STOP_DELAY, lender.epoch()));
     }
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */

@@ -153,7 +153,6 @@ public final class VmPendingActions {
                                 : renewReservation(s.vm(), s.primary()));
                 actions.add(VmActions.reserveForSecondary(s));
                 actions.addAll(MirrorConversion.pendingActions(s));
-                BorrowedDisks.limitStopDelay(s).ifPresent(actions::add);
                 // A sync that sets up a mirror copies only the disks, so the ISOs may change
                 // meanwhile. Other syncs transfer the running guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {

@@ -305,8 +305,8 @@ final class VmRequests {
                             VmPairing.abortSync(builder, s, "requested by the user", true),
                             s.primary(),
                             true);
-            // See BorrowedDisks.limitStopDelay.
-            case Syncing s when s.vm().diskLender().isPresent() -> builder.build();
+            case Syncing s when s.vm().diskLender().isPresent() ->
+                    BorrowedDisks.cancelMigration(builder, s).build();
             // Abort the sync first. The graceful shutdown begins once the primary is standalone
             // again.
             case Syncing s ->

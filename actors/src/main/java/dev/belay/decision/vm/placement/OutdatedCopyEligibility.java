@@ -93,12 +93,15 @@ public final class OutdatedCopyEligibility {
 
     /**
      * Suggests {@code --from-outdated-copy} if all up-to-date copies are unreachable, but another
-     * server is up.
+     * server is up. A guest that still runs on those copies may outlast a restart of their node.
      */
     public static Optional<String> advice(Present state, ClusterView view) {
         var vm = state.vm();
         boolean isStranded =
                 vm.shouldRun()
+                        && ReplicaIds.current(state)
+                                .filter(guest -> isAvailable(guest.server(), view))
+                                .isEmpty()
                         && vm.upToDateServers().stream().noneMatch(name -> isAvailable(name, view))
                         && appliesTo(vm)
                         && view.servers().stream().anyMatch(ClusterView.ServerView::acceptsWork);

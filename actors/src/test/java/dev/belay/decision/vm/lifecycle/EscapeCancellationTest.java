@@ -11,11 +11,14 @@ import dev.belay.decision.RefusalReason;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Cancels the migration of a guest that follows its disks, which may be too late (rule 24). */
 class EscapeCancellationTest {
@@ -24,7 +27,6 @@ class EscapeCancellationTest {
             new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "aborted");
     private static final VmInput TOO_LATE =
             new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA);
-    private static final VmInput STOP_DELAY_ENDED = new VmInput.SyncTimedOut(BETA_REPLICA.epoch());
 
     private VmDecisionContext context = Samples.BOTH_SERVERS_UP;
     private VmState state = Samples.runningWithMirror();
@@ -46,8 +48,8 @@ class EscapeCancellationTest {
     }
 
     private void cancelForStop() {
-        apply(new VmInput.Stop(false));
-        assertThat(apply(STOP_DELAY_ENDED)).containsExactly(CANCEL);
+        assertThat(apply(new VmInput.Stop(false))).containsExactly(CANCEL);
+        assertThat(apply(new VmInput.Tick())).as("a repetition").containsExactly(CANCEL);
     }
 
     private void cancelForMaintenance() {
@@ -97,8 +99,28 @@ class EscapeCancellationTest {
     }
 
     @Test
-    void migrationThatBeginsDuringMaintenanceIsCanceledAtOnce() {
-        cancelForMaintenance();
+    void runningGuestIsNotPointedToAnOutdatedCopy() {
+        var view =
+                Samples.context(
+                                context.view().server(ALPHA).orElseThrow(),
+                                Samples.unreachableServer(BETA, BETA_REPLICA.incarnation(), false))
+                        .view();
+        var vm = ((VmState.Present) state).vm().withGuestRunRecorded();
+
+        assertThat(VmExplanation.of(new VmState.Running(vm, ALPHA_REPLICA), view))
+                .doesNotContain("--from-outdated-copy");
+        assertThat(VmExplanation.of(new VmState.Waiting(vm, List.of()), view))
+                .contains("--from-outdated-copy");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void migrationThatBeginsAfterItsCancellationIsCanceledAgain(boolean isStop) {
+        if (isStop) {
+            cancelForStop();
+        } else {
+            cancelForMaintenance();
+        }
         var address = Samples.MIGRATION_ADDRESS;
 
         assertThat(apply(new VmInput.SecondaryReady(BETA_REPLICA, address)))

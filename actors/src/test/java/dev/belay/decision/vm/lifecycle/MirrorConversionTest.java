@@ -184,10 +184,7 @@ class MirrorConversionTest {
         apply(new VmInput.Tick());
 
         apply(new VmInput.Stop(false));
-        assertThat(VmPendingActions.pendingActions(state, CONTEXT::view))
-                .hasAtLeastOneElementOfType(VmAction.ScheduleSyncTimeout.class);
         assertThat(explanation()).startsWith("About to shut down on server alpha, or on");
-        apply(new VmInput.SyncTimedOut(BETA_REPLICA.epoch()));
         apply(new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "aborted"));
 
         assertThat(explanation()).startsWith("About to shut down on server alpha.");
