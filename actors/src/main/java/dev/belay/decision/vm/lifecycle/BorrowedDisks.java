@@ -324,7 +324,7 @@ final class BorrowedDisks {
                             && address.purpose() == PairPurpose.MIGRATION -> {
                 // This report repeats, so only the source knows whether the migration has begun.
                 builder.addAction(new VmAction.StartSync(state.primary(), diskLender, address));
-                yield isUnwanted(state, context.view())
+                yield context.convertsMirrors() && isUnwanted(state, context.view())
                         ? cancelMigration(builder, state).build()
                         : builder.build();
             }
@@ -412,7 +412,14 @@ final class BorrowedDisks {
      * could end the only process that can still run the guest (safety rule 24).
      */
     static VmDecisionBuilder cancelMigration(VmDecisionBuilder builder, Syncing state) {
-        return builder.addAction(new VmAction.BorrowDisks(state.primary(), state.secondary()));
+        // Belay 0.4.0 can resume a guest that it has just sent, so the target must not resume it.
+        return builder.context().convertsMirrors()
+                ? builder.addAction(new VmAction.BorrowDisks(state.primary(), state.secondary()))
+                : abortMigration(
+                        builder,
+                        state,
+                        reasonToCancel((Syncing) builder.state(), builder.view())
+                                .orElse(TARGET_NOT_RESPONDING));
     }
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */

@@ -29,10 +29,14 @@ class EscapeCancellationTest {
             new VmInput.GuestMemorySent(ALPHA_REPLICA, BETA_REPLICA);
 
     private VmDecisionContext context = Samples.BOTH_SERVERS_UP;
+    private boolean isUpdateFinal = true;
     private VmState state = Samples.runningWithMirror();
 
     private List<VmAction> apply(VmInput input) {
-        if (VmStateMachine.decide(state, context, input)
+        var cluster =
+                new VmDecisionContext(
+                        Samples.NOW, "witness", context.view(), List.of(), isUpdateFinal);
+        if (VmStateMachine.decide(state, cluster, input)
                 instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
             state = Samples.applyEvents(state, accepted.events());
             return accepted.actions();
@@ -126,6 +130,16 @@ class EscapeCancellationTest {
         assertThat(apply(new VmInput.SecondaryReady(BETA_REPLICA, address)))
                 .containsExactly(
                         new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, address), CANCEL);
+    }
+
+    @Test
+    void targetNeverResumesAfterACancellationThatAnOlderSourceMayHandle() {
+        isUpdateFinal = false;
+        apply(new VmInput.Stop(false));
+
+        assertThat(apply(TOO_LATE))
+                .contains(new VmAction.StopReplica(ALPHA_REPLICA, true))
+                .doesNotHaveAnyElementsOfTypes(VmAction.GoSolo.class);
     }
 
     @Test
