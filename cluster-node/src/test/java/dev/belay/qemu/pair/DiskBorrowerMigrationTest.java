@@ -25,17 +25,6 @@ class DiskBorrowerMigrationTest {
     private static final ReplicaId SOURCE =
             new ReplicaId(
                     new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
-    private static final String SCRIPT =
-            """
-            {"received":{"QMP":{"version":{},"capabilities":["oob"]}}}
-            {"sent":{"execute":"qmp_capabilities","id":1,"arguments":{"enable":["oob"]}}}
-            {"received":{"return":{},"id":1}}
-            {"sent":{"execute":"query-status","id":2}}
-            {"received":{"return":{"status":"%s"},"id":2}}
-            {"sent":{"execute":"query-migrate","id":3}}
-            {"received":{"return":{"status":"%s"},"id":3}}
-            {"silence":true}
-            """;
 
     @ParameterizedTest
     @CsvSource({
@@ -48,7 +37,20 @@ class DiskBorrowerMigrationTest {
             String runState, String status, boolean isMigrated, @TempDir Path dir)
             throws IOException {
         var socket = dir.resolve("qmp");
-        var script = SCRIPT.formatted(runState, status).lines().toList();
+        var script =
+                """
+                {"received":{"QMP":{"version":{},"capabilities":["oob"]}}}
+                {"sent":{"execute":"qmp_capabilities","id":1,"arguments":{"enable":["oob"]}}}
+                {"received":{"return":{},"id":1}}
+                {"sent":{"execute":"query-status","id":2}}
+                {"received":{"return":{"status":"%s"},"id":2}}
+                {"sent":{"execute":"query-migrate","id":3}}
+                {"received":{"return":{"status":"%s"},"id":3}}
+                {"silence":true}
+                """
+                        .formatted(runState, status)
+                        .lines()
+                        .toList();
         try (var _ = new ScriptedQmpServer(socket, script);
                 var client =
                         Await.result(

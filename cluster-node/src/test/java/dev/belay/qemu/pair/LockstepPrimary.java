@@ -50,7 +50,7 @@ final class LockstepPrimary {
                         Manifest.starting(id, spec, List.of(), List.of()),
                         files,
                         new ReplicaCleaner(packetFilter, diskCopies, settings),
-                        reports::accept);
+                        reports);
         replica.markRunning();
         return new PairMember(
                 settings,
@@ -58,7 +58,7 @@ final class LockstepPrimary {
                 diskCopies,
                 isStorageFailing,
                 packetFilter,
-                reports::accept,
+                reports,
                 (_, step) -> step.run(),
                 new PairState(
                         PairState.Stage.LOCKSTEP_PRIMARY,
