@@ -281,6 +281,19 @@ final class PairModel {
         }
     }
 
+    /** Does nothing once the guest's memory has been sent. */
+    void cancelMigrationToDiskLender(ReplicaId replicaId, ReplicaId diskLender) {
+        var qemu = localServer.hypervisor.find(replicaId);
+        var migration = new PendingWork.Sync(replicaId, diskLender, PairPurpose.MIGRATION, false);
+        if (qemu != null
+                && qemu.role() instanceof QemuRole.BorrowingDisks
+                && localServer.pendingWork.remove(migration)) {
+            localServer.pendingWork.add(
+                    new PendingWork.NotifyReplica(
+                            new ReplicaInput.SyncFailed(replicaId, diskLender, "canceled", true)));
+        }
+    }
+
     /**
      * Migrates a guest to the server whose disks it uses. With outcome 2, the target receives the
      * guest, but the source sees a failure and keeps running.

@@ -472,8 +472,10 @@ final class ServerModel {
             }
             case ReplicaCommand.GoSolo(var replicaId, var loser) ->
                     pendingWork.add(new PendingWork.GoSolo(replicaId, loser));
-            case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->
-                    pendingWork.add(new PendingWork.BorrowDisks(replicaId, mirror));
+            case ReplicaCommand.BorrowDisks(var replicaId, var mirror) -> {
+                new PairModel(world, this).cancelMigrationToDiskLender(replicaId, mirror);
+                pendingWork.add(new PendingWork.BorrowDisks(replicaId, mirror));
+            }
             // The explorer models neither ISOs nor the contents of checkpoints.
             case ReplicaCommand.InsertIsos _, ReplicaCommand.ReconnectNics _ -> {}
             case ReplicaCommand.CheckJob(var job) ->

@@ -252,8 +252,10 @@ class RealDiskBorrowingTest {
                                     lab.replicaId(2),
                                     prepareMigrationTarget(),
                                     (_, _) -> {}));
-            assertThatThrownBy(this::borrowMirrorDisks)
-                    .hasMessageContaining("already been migrated");
+            borrowMirrorDisks();
+            assertThat(lab.qmp(lab.a, 1).runState())
+                    .as("the source after a cancellation that came too late")
+                    .isEqualTo("postmigrate");
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
             System.out.printf(
                     "measured: migration took %d ms%n",
