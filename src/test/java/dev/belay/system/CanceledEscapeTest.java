@@ -1,6 +1,7 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.ComponentFault;
 import dev.belay.programs.MemoryLoad;
@@ -83,6 +84,10 @@ class CanceledEscapeTest {
         }
 
         cluster.awaitField(name, "primary", target);
+        cluster.awaitField(name, "state", "Running");
+        await().atMost(ClusterDriver.TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(cluster.belay("activity")).contains("The takeover took"));
         assertThat(load.isMemoryIntact()).isTrue();
         assertThat(guest.bootId()).isEqualTo(bootId);
     }

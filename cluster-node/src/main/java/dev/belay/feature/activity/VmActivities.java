@@ -318,7 +318,7 @@ final class VmActivities {
                         ? "Restart %s on %s".formatted(name, to)
                         : "Fail over %s from %s to %s".formatted(name, report.from(), to);
         // A live migration may have come first, and is not part of the duration.
-        var timedPart = before instanceof VmState.GoingSolo ? "The switchover" : "It";
+        var timedPart = before instanceof VmState.GoingSolo ? "The takeover" : "It";
         return withOutcome(activity(commit, text), timedPart, report);
     }
 

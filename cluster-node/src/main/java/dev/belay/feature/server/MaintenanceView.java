@@ -69,7 +69,7 @@ public record MaintenanceView(
         }
         long blockedCount = remaining.stream().filter(status -> !status.inProgress()).count();
         return blockedCount == 0
-                ? "VMs that still use this server: %d.".formatted(remaining.size())
+                ? "VMs that the evacuation is waiting for: %d.".formatted(remaining.size())
                 : "VMs that are still on this server, or have left it but are not running yet: %d (%d requiring manual action)."
                         .formatted(remaining.size(), blockedCount);
     }

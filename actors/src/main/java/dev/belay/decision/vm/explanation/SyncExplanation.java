@@ -3,6 +3,7 @@ package dev.belay.decision.vm.explanation;
 import dev.belay.decision.MirrorStep;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -26,8 +27,12 @@ public final class SyncExplanation {
         var source = state.primary().server();
         var target = state.secondary().server();
         if (state.vm().diskLender().isPresent() && !state.vm().shouldRun()) {
-            return "%s, or on server %s if it is too late to cancel its migration there."
-                    .formatted(describePendingStop(state.vm(), state.primary()), target);
+            var stop = describePendingStop(state.vm(), state.primary());
+            return ServerEligibility.canContinueWithoutPeer(view, state.secondary())
+                    ? "%s, or on server %s if it is too late to cancel its migration there."
+                            .formatted(stop, target)
+                    : "%s, but server %s has its disks and is not responding. To kill it now: %s"
+                            .formatted(stop, target, VmExplanation.killCommand(state));
         }
         if (state.vm().diskLender().isPresent()) {
             return "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %s"

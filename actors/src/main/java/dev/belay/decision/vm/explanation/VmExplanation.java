@@ -605,7 +605,7 @@ public final class VmExplanation {
         return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
     }
 
-    private static String killCommand(Present state) {
+    static String killCommand(Present state) {
         return (state.vm().isMeantToRun() ? "belay vm reboot %s --kill" : "belay vm stop %s --kill")
                 .formatted(state.name());
     }

@@ -97,6 +97,8 @@ class EscapeCancellationTest {
         assertThat(apply(refusal)).containsExactly(CANCEL);
         cancelForStop();
         assertThat(apply(TOO_LATE)).isEmpty();
+        assertThat(VmExplanation.of(state, context.view()))
+                .contains("server beta has its disks and is not responding", "stop web --kill");
 
         context = healthy;
         assertThat(apply(TOO_LATE)).contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
