@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -63,12 +64,7 @@ class RealLockstepRepairsTest {
                 long expectedBoots = boot + 1L;
                 lab.qmp(lab.a, 1).run("system_reset");
                 await().atMost(Duration.ofMinutes(5))
-                        .until(() ->
-                                serialLog(lab, 1)
-                                                .lines()
-                                                .filter(line -> line.contains("GUEST READY"))
-                                                .count()
-                                        == expectedBoots);
+                        .until(() -> bootCount(lab), count -> count == expectedBoots);
                 assertThat(serialLog(lab, 2)).doesNotContain("Oops", "BUG:", "RIP:", "panic");
                 assertThat(lab.b.events).isEmpty();
             }
@@ -76,6 +72,11 @@ class RealLockstepRepairsTest {
             lab.failOver(1);
             assertThat(lab.isReachableOverIpv4(Duration.ofMinutes(1))).isTrue();
         }
+    }
+
+    /** A reset can cut off the line break, so two boots may share a line. */
+    private static long bootCount(PairLab lab) throws IOException {
+        return Pattern.compile("GUEST READY").matcher(serialLog(lab, 1)).results().count();
     }
 
     private static String serialLog(PairLab lab, int epoch) throws IOException {
