@@ -7,6 +7,7 @@ import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
@@ -22,6 +23,11 @@ public final class SyncExplanation {
                 .formatted(vm.isRebootPending() ? "reboot" : "shut down", guest.server());
     }
 
+    static String killCommand(Present state) {
+        return (state.vm().isMeantToRun() ? "belay vm reboot %s --kill" : "belay vm stop %s --kill")
+                .formatted(state.name());
+    }
+
     /** {@code migrationReason} is a clause that follows the source server's name. */
     static String describe(Syncing state, String migrationReason, ClusterView view) {
         var source = state.primary().server();
@@ -32,7 +38,7 @@ public final class SyncExplanation {
                     ? "%s, or on server %s if it is too late to cancel its migration there."
                             .formatted(stop, target)
                     : "%s, but server %s has its disks and is not responding. To kill it now: %s"
-                            .formatted(stop, target, VmExplanation.killCommand(state));
+                            .formatted(stop, target, killCommand(state));
         }
         if (state.vm().diskLender().isPresent()) {
             return "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %s"

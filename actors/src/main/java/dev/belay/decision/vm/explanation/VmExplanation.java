@@ -362,7 +362,7 @@ public final class VmExplanation {
                     "%s, once it has left lockstep. To kill it now: %s"
                             .formatted(
                                     SyncExplanation.describePendingStop(s.vm(), s.primary()),
-                                    killCommand(s));
+                                    SyncExplanation.killCommand(s));
             case Lockstep s when !describeFaultyDisks(s, view).isEmpty() ->
                     (PairDisks.hasUnreadableMember(s, view)
                                     ? "Last seen running in lockstep on servers %s and %s, but may have stalled.%s%s"
@@ -400,7 +400,7 @@ public final class VmExplanation {
                                     .formatted(
                                             s.replicaId().server(),
                                             s.spec().shutdown().seconds(),
-                                            killCommand(s));
+                                            SyncExplanation.killCommand(s));
             case FailingOver s when LateWrites.arePossible(s.vm()) ->
                     "Server %1$s is down, and the shared storage cannot reject writes that it may still send. The VM waits until the server returns or is confirmed to be off. If you are certain that it is powered off, confirm that once it is fenced (if you are wrong, the disk may be corrupted): 'belay server confirm-off %1$s --yes-i-checked'."
                             .formatted(s.lostReplica().server());
@@ -603,11 +603,6 @@ public final class VmExplanation {
 
     private static String formatProblemTime(Problem problem) {
         return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
-    }
-
-    static String killCommand(Present state) {
-        return (state.vm().isMeantToRun() ? "belay vm reboot %s --kill" : "belay vm stop %s --kill")
-                .formatted(state.name());
     }
 
     private static String describeStandby(Vm vm) {
