@@ -86,8 +86,9 @@ class CanceledEscapeTest {
         cluster.awaitField(name, "primary", target);
         cluster.awaitField(name, "state", "Running");
         await().atMost(ClusterDriver.TIMEOUT)
-                .untilAsserted(
-                        () -> assertThat(cluster.belay("activity")).contains("The takeover took"));
+                .untilAsserted(() ->
+                        assertThat(cluster.belay("activity"))
+                                .containsPattern("Fail over " + name + " .* The takeover took"));
         assertThat(load.isMemoryIntact()).isTrue();
         assertThat(guest.bootId()).isEqualTo(bootId);
     }
