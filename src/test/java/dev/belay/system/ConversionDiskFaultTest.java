@@ -28,6 +28,8 @@ class ConversionDiskFaultTest {
             new LabExtension(
                     "convertdisk", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
+    private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
+
     @ParameterizedTest
     @CsvSource({
         "raised, /protect?level=system, DISK_ERROR",
@@ -37,7 +39,6 @@ class ConversionDiskFaultTest {
     void guestContinuesOnTheMirror(String name, String request, ComponentFault fault)
             throws IOException {
         var lab = LAB.lab();
-        var cluster = new ClusterDriver(lab);
         var guest =
                 new GuestClient(
                         lab.createVm(name, address -> MemoryLoad.spec(name, address, 320))
@@ -75,10 +76,8 @@ class ConversionDiskFaultTest {
     @CsvSource({"true, false", "true, true", "false, false"})
     void guestLeavesLockstepJustAfterADiskHangs(
             boolean isPrimarysDisk, boolean isAfterLastCheckpoint) throws IOException {
-        var cluster = new ClusterDriver(LAB.lab());
         var name = "lowered";
-        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
-        cluster.awaitField(name, "state", "Lockstep");
+        var guest = createLockstepVm(name);
         var driver = new MirroredVmDriver(cluster, name, guest);
         var primary = cluster.serverOf(name);
         var faulty = isPrimarysDisk ? primary : cluster.otherServer(primary);
@@ -104,10 +103,8 @@ class ConversionDiskFaultTest {
     /** Whichever the cluster learns of first, the request or the error, the guest keeps running. */
     @Test
     void guestLeavesLockstepWhileItsDiskReturnsErrors() throws IOException {
-        var cluster = new ClusterDriver(LAB.lab());
         var name = "failing";
-        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
-        cluster.awaitField(name, "state", "Lockstep");
+        var guest = createLockstepVm(name);
         var driver = new MirroredVmDriver(cluster, name, guest);
         var faulty = cluster.serverOf(name);
         try {
@@ -121,6 +118,12 @@ class ConversionDiskFaultTest {
             cluster.repair(faulty);
             cluster.deleteVm(name);
         }
+    }
+
+    private GuestClient createLockstepVm(String name) throws IOException {
+        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
+        cluster.awaitField(name, "state", "Lockstep");
+        return guest;
     }
 
     private static void endCheckpoints(String name) {
@@ -144,7 +147,6 @@ class ConversionDiskFaultTest {
 
     @Test
     void guestLeavesItsHungDiskAlthoughItsLevelIsRaisedMeanwhile() throws IOException {
-        var cluster = new ClusterDriver(LAB.lab());
         var name = "borrower";
         var guest = cluster.createVmWithShell(name, "{'level': 'component'}");
         var driver = new MirroredVmDriver(cluster, name, guest);
@@ -175,10 +177,8 @@ class ConversionDiskFaultTest {
     /** The restart would otherwise depend on the disk that may have caused the crash. */
     @Test
     void primaryThatCrashesWhileLeavingLockstepDoesNotOutdateItsPeer() throws IOException {
-        var cluster = new ClusterDriver(LAB.lab());
         var name = "crashed";
-        var guest = cluster.createVmWithShell(name, "{'level': 'system'}");
-        cluster.awaitField(name, "state", "Lockstep");
+        var guest = createLockstepVm(name);
         var primary = cluster.serverOf(name);
         var qemu =
                 cluster.lab().qemuProcesses(name).stream()
@@ -190,8 +190,7 @@ class ConversionDiskFaultTest {
             endCheckpoints(name);
             LockstepVmDriver.signal(qemu.pid(), "STOP");
             new MirroredVmDriver(cluster, name, guest).setProtectionLevel("component");
-            await().atMost(ClusterDriver.TIMEOUT)
-                    .until(() -> isBlockedInConversion(cluster, name, primary));
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> isBlockedInConversion(name, primary));
             LockstepVmDriver.signal(qemu.pid(), "KILL");
 
             cluster.awaitField(name, "protection", "^PROTECTED$");
@@ -206,8 +205,7 @@ class ConversionDiskFaultTest {
     }
 
     /** On a slow machine, the secondary may take over before the conversion begins. */
-    private static boolean isBlockedInConversion(ClusterDriver cluster, String name, String primary)
-            throws IOException {
+    private boolean isBlockedInConversion(String name, String primary) throws IOException {
         return !cluster.serverOf(name).equals(primary)
                 || Files.readString(cluster.lab().logFile(primary))
                         .lines()
